@@ -7,16 +7,17 @@
 //   steps.js, steps-server.js,
 //   yjs.js, yjs-object.js,
 //   bittorrent.js
-//   lab.js                    the same, but a part of `program`, whose threads and processes it starts
+//   lab.js                    the same, but a part of `program`, whose threads and processes it
+//                             starts
 //   client.js                 the same, and all in one file, so that a web page can load it
 //   packages, sandbox         their modules and types, in the folders of their sources
 //   chunks                    the code of a node, with the libraries that it uses except libp2p
 //   program                   all that the command runs, its dependencies included, in few files
 //
-// In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the
-// current code. npm calls this script (`prepare`) after installing a checkout, and when it builds a package,
-// by `npm pack` or from a git URL. `npm test` calls it too, because the checkout may have been installed with
-// `--ignore-scripts`.
+// In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs
+// the current code. npm calls this script (`prepare`) after installing a checkout, and when it
+// builds a package, by `npm pack` or from a git URL. `npm test` calls it too, because the checkout
+// may have been installed with `--ignore-scripts`.
 //
 // It is JavaScript, because npm also calls it below node_modules, where Node strips no types.
 import { spawnSync } from 'node:child_process'
@@ -54,7 +55,9 @@ const ENTRIES = {
   'yjs-object': 'packages/interfaces/client/src/yjs/document'
 }
 
-/** The sources of the library and of all below it. packages/tools/cli/bin/library.ts bundles them. */
+/**
+ * The sources of the library and of all below it. packages/tools/cli/bin/library.ts bundles them.
+ */
 const BUNDLED = /^(?:packages\/(?:dht|ordered|interfaces\/(?:cores|library))|sandbox)\//
 
 /** What the program reads or starts besides its modules. */
@@ -78,13 +81,14 @@ const FILES = [
   'packages/applications/servers/src'
 ]
 
-// npm also calls this script in an installed package, when that is linked to or packed again. Its `dist` could not be rebuilt there.
-// Only a checkout has this file.
+// npm also calls this script in an installed package, when that is linked to or packed again. Its
+// `dist` could not be rebuilt there. Only a checkout has this file.
 if (!existsSync(join(ROOT, 'tsconfig.build.json'))) process.exit()
 
 await import('./packages/tools/cli/bin/check-node.js')
 
-// npm passes `--global` on to its installation in the clone. The clone then lacks its dependencies, and a link to it takes the package's place.
+// npm passes `--global` on to its installation in the clone. The clone then lacks its dependencies,
+// and a link to it takes the package's place.
 if (process.env.npm_config_global === 'true' && process.env._PACOTE_NO_PREPARE_ !== undefined) {
   console.error(
     'npm cannot install Halley globally from a git URL. Run "npm pack URL", and then "npm install --global" with the file that it makes.'
@@ -122,7 +126,10 @@ function isShipped(path) {
   return !(path.includes(join('src', 'guest'), ROOT.length) && path.endsWith('.ts'))
 }
 
-/** npm names the folder that it makes a package of. Other package managers install nothing but packages. */
+/**
+ * npm names the folder that it makes a package of. Other package managers install nothing but
+ * packages.
+ */
 function isPacked() {
   const { npm_config_user_agent: manager = 'npm/', npm_package_resolved: folder = '' } = process.env
   if (process.argv[2] === '--sources') return false
@@ -157,7 +164,8 @@ function writeEntries(folder, ending) {
 }
 
 /**
- * Nobody can install the packages of this repository, so their names become paths. Returns the sources that the file imports from them.
+ * Nobody can install the packages of this repository, so their names become paths. Returns the
+ * sources that the file imports from them.
  * @param {string} file below `dist`
  */
 function importByPath(file) {

@@ -1,4 +1,5 @@
-// Each reader of a whole file refuses one beyond the limit, as when a name leads to a log by mistake.
+// Each reader of a whole file refuses one beyond the limit, as when a name leads to a log by
+// mistake.
 import assert from 'node:assert/strict'
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

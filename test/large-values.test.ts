@@ -1,5 +1,5 @@
-// Values of 1 MiB in a network of real nodes: small requests proceed alongside them, and what was acknowledged survives `kill -9` of all
-// nodes.
+// Values of 1 MiB in a network of real nodes: small requests proceed alongside them, and what was
+// acknowledged survives `kill -9` of all nodes.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
@@ -19,7 +19,10 @@ function jsonOf(bytes: Buffer): { $bytes: string } {
   return { $bytes: bytes.toString('base64') }
 }
 
-/** Sets the value, also on a machine that is too busy for the first attempts. Returns the code of the error, if there is one. */
+/**
+ * Sets the value, also on a machine that is too busy for the first attempts. Returns the code of
+ * the error, if there is one.
+ */
 async function set({ http }: Started, key: string, value: unknown): Promise<string | undefined> {
   for (const end = steadyMs() + 120_000; ; await setTimeout(100)) {
     const answer = await fetch(`${http}/v1/objects/${encodeURIComponent(key)}?set=true`, {

@@ -1,9 +1,10 @@
-// `npm run package`: installs Halley in each way that users do, makes projects with it, and uses it there.
-// The other tests run the sources, so they do not notice a file that the package lacks.
+// `npm run package`: installs Halley in each way that users do, makes projects with it, and uses it
+// there. The other tests run the sources, so they do not notice a file that the package lacks.
 //
 // All work is done in a temporary copy of the checkout, which includes uncommitted changes.
 //
-//   --tarball   installs only the tarball, into a project; the git URL and the global installation take half of the time
+//   --tarball   installs only the tarball, into a project; the git URL and the global installation
+//               take half of the time
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import {
@@ -32,7 +33,10 @@ const NATIVE = ['esbuild', 'lmdb', 'udx-native'] as const
 /** Only ends a command that hangs. Other tests may keep all cores busy. */
 const LIMIT_MS = 20 * 60_000
 
-/** That of a user, who has none of the checkout's programs, and has made no choice of a compile cache. */
+/**
+ * That of a user, who has none of the checkout's programs, and has made no choice of a compile
+ * cache.
+ */
 const ENVIRONMENT = {
   ...process.env,
   PATH: [dirname(process.execPath), ...process.env.PATH!.split(delimiter)]
@@ -47,7 +51,8 @@ const folder = mkdtempSync(join(tmpdir(), 'halley-package-'))
 try {
   const checkout = copyCheckout()
 
-  // The projects below this folder use its packages. Installing them again for each project would also build Halley again from git.
+  // The projects below this folder use its packages. Installing them again for each project would
+  // also build Halley again from git.
   const home = join(folder, 'home')
   mkdirSync(home)
   writeFileSync(
@@ -93,7 +98,10 @@ function runTests(cwd: string, command: string, ...words: string[]): void {
   assert.match(run(cwd, command, ...words), /\bpass [1-9]/)
 }
 
-/** Makes a project with the package in `installed`. Returns its folder, and where its Halley comes from. */
+/**
+ * Makes a project with the package in `installed`. Returns its folder, and where its Halley comes
+ * from.
+ */
 function init(installed: string, parent: string, name: string, ...kind: string[]) {
   const files = () => globSync('dist/**', { cwd: installed }).sort()
   const before = files()
@@ -161,7 +169,10 @@ function checkWeight(home: string): void {
   )
 }
 
-/** The links of the installed manual lead somewhere, and the tests that it tells readers to save pass. */
+/**
+ * The links of the installed manual lead somewhere, and the tests that it tells readers to save
+ * pass.
+ */
 function checkManual(home: string): void {
   const installed = join(home, INSTALLED)
   const read = (path: string): string | undefined => {
@@ -180,7 +191,10 @@ function checkManual(home: string): void {
   runTests(home, 'node', '--test', '--test-concurrency=1', 'manual-*.test.mjs')
 }
 
-/** A node lints a larger program in a thread, whose code the library and the command each have to find. */
+/**
+ * A node lints a larger program in a thread, whose code the library and the command each have to
+ * find.
+ */
 function checkLintThread(home: string): void {
   const code = `export default { onPut() { globalThis.n = 1 } }${' '.repeat(5_000)}`
   const program = `import { createNode } from '${manifest.name}'
@@ -195,8 +209,8 @@ function checkLintThread(home: string): void {
 }
 
 /**
- * The package's chunks keep apart what the sources do (test/libp2p/light-start.test.ts). The import loads no
- * other package, because the compile cache is not enabled yet.
+ * The package's chunks keep apart what the sources do (test/libp2p/light-start.test.ts). The import
+ * loads no other package, because the compile cache is not enabled yet.
  */
 function checkStart(home: string): void {
   const program = `process.getBuiltinModule('node:module').registerHooks({
@@ -213,7 +227,8 @@ function checkStart(home: string): void {
     []
   )
   const urls = output.split('\n').filter((line) => line !== '')
-  // It takes about 690 if npm installs `uint8arrays` once for each package of libp2p (DEPENDENCIES.md).
+  // It takes about 690 if npm installs `uint8arrays` once for each package of libp2p
+  // (DEPENDENCIES.md).
   assert.ok(
     urls.length < 660,
     `a visiting node loads ${urls.length} modules, which makes its start slow`
@@ -231,7 +246,10 @@ function checkStart(home: string): void {
   }
 }
 
-/** A node keeps its compiled code inside the package, unless the program decides otherwise or forbids it. */
+/**
+ * A node keeps its compiled code inside the package, unless the program decides otherwise or
+ * forbids it.
+ */
 function checkCompileCache(home: string): void {
   const cache = join(home, INSTALLED, '.cache')
   const start = `import { createNode } from '${manifest.name}'
@@ -271,8 +289,8 @@ function checkCompileCache(home: string): void {
 }
 
 /**
- * A node's peer ids, addresses, errors, chunks and CIDs are of the program's classes, and the program can add
- * formats of addresses. That holds for visiting nodes and in a bundle too.
+ * A node's peer ids, addresses, errors, chunks and CIDs are of the program's classes, and the
+ * program can add formats of addresses. That holds for visiting nodes and in a bundle too.
  */
 function checkOneLibp2p(home: string): void {
   const program = `import assert from 'node:assert/strict'
@@ -319,7 +337,10 @@ function bundle(home: string, file: string): string {
   return path
 }
 
-/** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */
+/**
+ * The manual's command bundles a program, which then runs where no package is installed, and also
+ * beside the native ones.
+ */
 function checkBundles(home: string): void {
   const page = pageOf('docs/build/shipping.md')
   for (const name of NATIVE)
@@ -365,8 +386,8 @@ function checkEntries(home: string): void {
 }
 
 /**
- * Loads the scripts of the installed examples, and compares a few cheap ones with their READMEs. They are copied, because Node.js runs no
- * TypeScript in node_modules.
+ * Loads the scripts of the installed examples, and compares a few cheap ones with their READMEs.
+ * They are copied, because Node.js runs no TypeScript in node_modules.
  */
 function checkExamples(home: string): void {
   const test = 'examples/test/readmes.test.ts'
@@ -378,7 +399,10 @@ function checkExamples(home: string): void {
   assert.match(run(home, 'node', 'examples/seats/run.ts'), /SEAT_TAKEN/)
 }
 
-/** A project installs its own packages, and then needs neither the Halley that made it nor the tarball. */
+/**
+ * A project installs its own packages, and then needs neither the Halley that made it nor the
+ * tarball.
+ */
 function checkGlobal(tarball: string): void {
   const prefix = join(folder, 'global')
   run(folder, 'npm', ...INSTALL, '--global', '--prefix', prefix, tarball)

@@ -44,7 +44,8 @@ const logs = mkdtempSync(join(tmpdir(), 'halley-checks-'))
 process.env.NODE_COMPILE_CACHE ??= join(process.cwd(), 'node_modules/.cache/halley')
 process.env.HALLEY_SAVES = join(logs, 'saves')
 
-// One build serves all tests that start `halley`. Each would otherwise make its own, if several began at once.
+// One build serves all tests that start `halley`. Each would otherwise make its own, if several
+// began at once.
 if (asked.includes('long') || asked.includes('release'))
   execFileSync(process.execPath, [LAUNCHER, '--version'])
 
@@ -114,7 +115,8 @@ function chooseJobs(): Job[] {
 }
 
 function jobsNamed(name: string): Job[] {
-  // The other steps of a release have commands of their own, but `npm run nat` runs its parts through this one.
+  // The other steps of a release have commands of their own, but `npm run nat` runs its parts
+  // through this one.
   const ofChanges = [
     ...STEPS.quick,
     ...STEPS.long,

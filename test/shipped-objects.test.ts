@@ -1,6 +1,6 @@
-// Takes each always-writable object that the project ships or shows through a partition, with writes
-// and ticks on both sides. None may end in a conflict, or lose a side's write unless a later one
-// replaces it.
+// Takes each always-writable object that the project ships or shows through a partition, with
+// writes and ticks on both sides. None may end in a conflict, or lose a side's write unless a later
+// one replaces it.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
@@ -41,7 +41,9 @@ interface Shipped {
   readonly isCreatedApart?: true
   /** Nothing, for an object that only its ticks change. */
   readonly write?: (side: Side) => Promise<unknown>
-  /** How long the partition lasts after the writes. By default, long enough for the periodic tick. */
+  /**
+   * How long the partition lasts after the writes. By default, long enough for the periodic tick.
+   */
   readonly apart?: string
   /** Default: a get. */
   readonly read?: (side: Side) => Promise<unknown>
@@ -257,7 +259,10 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
   }
 }
 
-/** The other files of objects, and why they need no row. Comet's programs are in comet/churn.test.ts. */
+/**
+ * The other files of objects, and why they need no row. Comet's programs are in
+ * comet/churn.test.ts.
+ */
 const OTHERS: Readonly<Record<string, string>> = {
   'examples/greeting/greeting.aso.js': 'changes only local',
   'examples/job-queue/job-queue.aso.ts': 'ordered',

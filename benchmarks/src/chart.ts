@@ -1,4 +1,5 @@
-// Draws the chart at the top of the page on performance: the calls a second of an ordered class, beside workerd and etcd.
+// Draws the chart at the top of the page on performance: the calls a second of an ordered class,
+// beside workerd and etcd.
 import { element, type SvgElement, svgText } from '@halley/drawing'
 import { CASES, type Case } from './counters/loads.ts'
 import { count } from './figures.ts'

@@ -1,4 +1,5 @@
-// Checks out an earlier commit of this repository, so that its nodes can be measured beside the current ones.
+// Checks out an earlier commit of this repository, so that its nodes can be measured beside the
+// current ones.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
@@ -16,7 +17,8 @@ export interface Checkout extends AsyncDisposable {
 }
 
 /**
- * @param commit a name that git knows. Default: the last commit or, if nothing has changed since, the one before it
+ * @param commit a name that git knows. Default: the last commit or, if nothing has changed since,
+ *   the one before it
  * @throws RangeError if there is no such commit
  */
 export async function checkOut(
@@ -33,7 +35,10 @@ export async function checkOut(
   return { folder, title, [Symbol.asyncDispose]: remove }
 }
 
-/** The program of a version, which is a commit or the folder of a checkout. @param folder where a commit is checked out */
+/**
+ * The program of a version, which is a commit or the folder of a checkout.
+ * @param folder where a commit is checked out
+ */
 export async function launcherOf(version: string, folder: string): Promise<string> {
   if (existsSync(resolve(version, 'node_modules'))) return launcherIn(version)
   await checkOutInto(version, folder)

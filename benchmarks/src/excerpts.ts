@@ -1,4 +1,5 @@
-// The tables of the manual's page on performance: a few rows and columns of what the suites show in full.
+// The tables of the manual's page on performance: a few rows and columns of what the suites show in
+// full.
 import { table } from './figures.ts'
 
 interface Excerpt {
@@ -8,7 +9,10 @@ interface Excerpt {
   readonly position?: number
   /** Matches the first cell of each row that is kept. Default: all rows. */
   readonly rows?: RegExp
-  /** The heads of the columns that are kept after the first. Where several columns have a head, all are kept. Default: all columns. */
+  /**
+   * The heads of the columns that are kept after the first. Where several columns have a head, all
+   * are kept. Default: all columns.
+   */
   readonly columns?: readonly string[]
 }
 
@@ -52,7 +56,10 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   mainline: {}
 }
 
-/** @param shown what the suite shows, in Markdown @throws Error if that lacks the table, a column or all rows */
+/**
+ * @param shown what the suite shows, in Markdown
+ * @throws Error if that lacks the table, a column or all rows
+ */
 export function excerptOf(shown: string, { position = 0, rows = /^/, columns }: Excerpt): string {
   const lines =
     shown

@@ -1,7 +1,9 @@
 // Statistics, and the formatting of numbers and tables in benchmark reports.
 export { mean, sum } from '../../packages/measuring/lab/src/results/statistics.ts'
 
-/** The value below which `share` of the samples lie; 0.5 is the median. NaN if there are no samples. */
+/**
+ * The value below which `share` of the samples lie; 0.5 is the median. NaN if there are no samples.
+ */
 export function quantile(samples: ArrayLike<number>, share: number): number {
   const sorted = Float64Array.from(samples).sort()
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? Number.NaN
@@ -69,7 +71,10 @@ export function withSpread(
 export interface Spread {
   readonly median: number
   readonly plusMinus: number
-  /** The lowest and the highest, if the range exceeds the median. `197 ± 470` would suggest negative rates. */
+  /**
+   * The lowest and the highest, if the range exceeds the median. `197 ± 470` would suggest negative
+   * rates.
+   */
   readonly wide?: readonly [number, number]
 }
 
@@ -102,7 +107,10 @@ export function showSpread({ median, plusMinus }: Spread, base: Spread): string 
   return `${count(median)} ± ${count(plusMinus)} (${(median / base.median).toFixed(1)})`
 }
 
-/** A number with commas between thousands. NaN and null stand for what was not measured, and become a dash. */
+/**
+ * A number with commas between thousands. NaN and null stand for what was not measured, and become
+ * a dash.
+ */
 export function count(value: number | null | undefined): string {
   if (value == null || !Number.isFinite(value)) return '–'
   const [whole = '', rest] = String(value).split('.')

@@ -1,4 +1,5 @@
-// Runs a part of a suite as a program of its own, in a network namespace with loopback only. The program prints its result as JSON.
+// Runs a part of a suite as a program of its own, in a network namespace with loopback only. The
+// program prints its result as JSON.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Program } from '../../test/support/program.ts'
@@ -10,7 +11,10 @@ export async function runIsolated<Result>(file: string, args: readonly string[])
   return JSON.parse(await new Program(process.execPath, words, { stderr: 'inherit' }).succeeds())
 }
 
-/** The program's side. It ends the process, because requests may still wait for a node that was killed. */
+/**
+ * The program's side. It ends the process, because requests may still wait for a node that was
+ * killed.
+ */
 export async function printIsolated(measure: () => Promise<object>): Promise<never> {
   if (!isolated()) process.exit(enterNamespace())
   // The namespace has process ids of its own, and CPU times are read by these.

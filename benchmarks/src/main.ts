@@ -1,4 +1,5 @@
-// `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and regenerates the pages on performance.
+// `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and
+// regenerates the pages on performance.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpus, totalmem } from 'node:os'
@@ -28,7 +29,8 @@ const needless = wanted.filter(
   ({ name, input }) => input !== undefined && SUITES[name]?.input === undefined
 )
 
-// An orderly exit resumes the paused networks. Their workers then notice that the parent is gone, and exit.
+// An orderly exit resumes the paused networks. Their workers then notice that the parent is gone,
+// and exit.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 
 if (isHelp) process.stdout.write(help())
@@ -41,7 +43,10 @@ else if (unknown.length > 0) {
 else if (wanted.length === 1) await run(wanted[0]!.name, wanted[0]!.input)
 else for (const word of words) await runApart(word)
 
-/** Runs a suite in a process of its own, so that neither its failure nor its heap affects the next suite. */
+/**
+ * Runs a suite in a process of its own, so that neither its failure nor its heap affects the next
+ * suite.
+ */
 async function runApart(word: string): Promise<void> {
   const child = spawn(
     process.execPath,

@@ -1,4 +1,5 @@
-// A network namespace with loopback only, in which a benchmark can use any port, and reaches nothing else.
+// A network namespace with loopback only, in which a benchmark can use any port, and reaches
+// nothing else.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { networkInterfaces } from 'node:os'
 
@@ -17,7 +18,9 @@ export function isolated(): boolean {
   return true
 }
 
-/** Runs this program again in a new namespace, which ends all its processes. Returns the exit code. */
+/**
+ * Runs this program again in a new namespace, which ends all its processes. Returns the exit code.
+ */
 export function enterNamespace(): number {
   const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
   const namespace = [...asRoot, '--net', '--mount', '--pid', '--fork', '--kill-child']

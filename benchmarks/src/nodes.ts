@@ -1,4 +1,5 @@
-// Starts the nodes that a suite measures, as processes of `halley start`, and deploys classes on them.
+// Starts the nodes that a suite measures, as processes of `halley start`, and deploys classes on
+// them.
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -101,7 +102,10 @@ export async function deploy(url: string, name: string, code: string): Promise<v
   await eventually(() => ask(`${url}/v1/classes/${name}`, 'PUT', { code }))
 }
 
-/** Makes a request as the operator, and returns the JSON of its response. @throws Error unless it succeeds */
+/**
+ * Makes a request as the operator, and returns the JSON of its response.
+ * @throws Error unless it succeeds
+ */
 export async function ask<T>(url: string, method = 'GET', body?: object): Promise<T> {
   const headers = {
     authorization: `Bearer ${OPERATOR}`,

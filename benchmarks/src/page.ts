@@ -1,5 +1,6 @@
-// Regenerates all that shows the results in benchmarks/results: the raw tables in benchmarks/tables, their excerpts and the chart in the
-// manual's page on performance, and the README's table of speed. The prose of that page and of the README is written by hand.
+// Regenerates all that shows the results in benchmarks/results: the raw tables in
+// benchmarks/tables, their excerpts and the chart in the manual's page on performance, and the
+// README's table of speed. The prose of that page and of the README is written by hand.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

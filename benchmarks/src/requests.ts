@@ -1,4 +1,5 @@
-// The ways in which suites repeat requests: many at once, one after the other, and several kinds in turns.
+// The ways in which suites repeat requests: many at once, one after the other, and several kinds in
+// turns.
 import { type Medians, mediansOf } from './figures.ts'
 
 /** Makes `times` requests, with `inFlight` at once. */
@@ -29,7 +30,10 @@ export async function repeatFor(
   return requests
 }
 
-/** The milliseconds of requests that follow each other. @param limit their number, or a promise whose end ends them */
+/**
+ * The milliseconds of requests that follow each other.
+ * @param limit their number, or a promise whose end ends them
+ */
 export async function latenciesOf(
   request: (at: number) => unknown,
   limit: number | Promise<unknown>
@@ -47,7 +51,10 @@ export async function latenciesOf(
   return samples
 }
 
-/** The median of each subject's measurements. The subjects take turns, so that noise hits them alike. Warm-up rounds do not count. */
+/**
+ * The median of each subject's measurements. The subjects take turns, so that noise hits them
+ * alike. Warm-up rounds do not count.
+ */
 export async function inTurns<Name extends string, Subject>(
   { warmUp = 1, rounds }: { readonly warmUp?: number; readonly rounds: number },
   subjects: Readonly<Record<Name, Subject>>,

@@ -17,7 +17,10 @@ export interface Written<Result = unknown> {
   readonly result: Result
 }
 
-/** The share of all cores that other programs may use during a measurement. With more, the results are unreliable. */
+/**
+ * The share of all cores that other programs may use during a measurement. With more, the results
+ * are unreliable.
+ */
 export const BUSY = 0.1
 
 const FOLDER = new URL('../results/', import.meta.url)

@@ -1,4 +1,5 @@
-// The table of the benchmark suites that `npm run bench` can run, and the interface that each file in suites/ implements.
+// The table of the benchmark suites that `npm run bench` can run, and the interface that each file
+// in suites/ implements.
 
 export interface Suite {
   /**
@@ -16,9 +17,15 @@ export interface Entry {
   readonly takes: string
   /** The meaning of its input, if it takes one. */
   readonly input?: string
-  /** Whether the result with this input is only a part of what the page shows. If so, it is printed but not saved. */
+  /**
+   * Whether the result with this input is only a part of what the page shows. If so, it is printed
+   * but not saved.
+   */
   isPart?(input: string | undefined): boolean
-  /** Whether the suite merges what it measures into its saved result. The input of one run then does not describe that result. */
+  /**
+   * Whether the suite merges what it measures into its saved result. The input of one run then does
+   * not describe that result.
+   */
   readonly isMerged?: boolean
   /** The heading of the suite's part of benchmarks/tables. Suites without one are not there. */
   readonly heading?: string

@@ -1,7 +1,8 @@
 // The README's table of speed: an excerpt of the results that the manual shows in full.
 //
-// Each row shows one event, in which all systems do the same work, at the same time or in turns. That rules out the puts of the suite `dht`,
-// which only Halley writes to disk, and the round trips of kad-dht, which runs on its own.
+// Each row shows one event, in which all systems do the same work, at the same time or in turns.
+// That rules out the puts of the suite `dht`, which only Halley writes to disk, and the round trips
+// of kad-dht, which runs on its own.
 import { count, showMedian, showRounds, sum, table } from './figures.ts'
 import { readResult, type Written } from './results.ts'
 import { TIMELY_MS } from './storm/plan.ts'
@@ -32,7 +33,10 @@ export function readSources(): Sources {
   }
 }
 
-/** The label, the result that it is from, and the cell of each system. An undefined cell becomes a dash. */
+/**
+ * The label, the result that it is from, and the cell of each system. An undefined cell becomes a
+ * dash.
+ */
 type Line = readonly [string, Written, (system: string) => string | undefined]
 
 export function summaryOf({ trips, known, unseen, counters, storm }: Sources): string {

@@ -1,4 +1,5 @@
-// The suite `duel`: its input, its arithmetic, and that a wrong answer is never counted as work done.
+// The suite `duel`: its input, its arithmetic, and that a wrong answer is never counted as work
+// done.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

@@ -1,4 +1,5 @@
-// A system for the suite `joins` whose third node ends its process, or blocks it if the variable FAILS_BY is `hanging`.
+// A system for the suite `joins` whose third node ends its process, or blocks it if the variable
+// FAILS_BY is `hanging`.
 import type { StartInMemory } from '../src/systems/system.ts'
 
 let nodes = 0

@@ -51,7 +51,8 @@ test('the shares of zipfian keys fall as one over their rank', () => {
   const all = proportions.reduce((sum, one) => sum + one, 0)
   assert.ok(Math.abs(first - 1 / all) < 0.005, `${first}`)
   assert.ok(Math.abs(second - 2 ** -0.99 / all) < 0.005, `${second}`)
-  // The draw approximates the shares beyond the second rank: the popular tenth is near what the formula says.
+  // The draw approximates the shares beyond the second rank: the popular tenth is near what the
+  // formula says.
   const tenth = first + second + others.slice(0, 98).reduce((sum, one) => sum + one, 0)
   const right = proportions.slice(0, 100).reduce((sum, one) => sum + one, 0) / all
   assert.ok(Math.abs(tenth - right) < 0.02, `${tenth} instead of ${right}`)

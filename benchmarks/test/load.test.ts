@@ -1,4 +1,5 @@
-// The load generator with a store in memory: its requests, its counts, and its pauses after refusals.
+// The load generator with a store in memory: its requests, its counts, and its pauses after
+// refusals.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FILL, type Load, load } from '../src/network/load.ts'

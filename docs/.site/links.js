@@ -1,4 +1,5 @@
-// Checks the links of the built site. The generator checks that pages exist, but not their anchors, nor the navigation.
+// Checks the links of the built site. The generator checks that pages exist, but not their anchors,
+// nor the navigation.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 

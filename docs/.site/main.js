@@ -1,4 +1,5 @@
-// `npm run docs`: builds the manual as a site in docs/.site/dist, and checks its links. With `--serve`, it then serves the site.
+// `npm run docs`: builds the manual as a site in docs/.site/dist, and checks its links. With
+// `--serve`, it then serves the site.
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'

@@ -1,5 +1,6 @@
-// Collects the site's pages: the README, the manual's index, and all that they lead to. They keep their paths, so their links work as in the repository. A
-// source file or a folder that a page links to becomes a page too, since a reader of the site may have no checkout.
+// Collects the site's pages: the README, the manual's index, and all that they lead to. They keep
+// their paths, so their links work as in the repository. A source file or a folder that a page
+// links to becomes a page too, since a reader of the site may have no checkout.
 import {
   cpSync,
   existsSync,
@@ -27,7 +28,8 @@ export function stagePages(root, folder, generated) {
   const paths = new Set(['README.md', 'docs/README.md'])
   for (const path of paths) {
     if (IMAGE.test(path)) {
-      // The generator bundles an image that a page shows. One that a page links to has to be in `public`.
+      // The generator bundles an image that a page shows. One that a page links to has to be in
+      // `public`.
       for (const to of [path, `public/${path}`]) cpSync(join(root, path), join(folder, to))
       continue
     }

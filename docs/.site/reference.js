@@ -1,11 +1,15 @@
-// Connects the manual to the generated pages that only the site has. In a checkout and in the package, a section of the index stands for each of them.
+// Connects the manual to the generated pages that only the site has. In a checkout and in the
+// package, a section of the index stands for each of them.
 import { posix } from 'node:path'
 
 /** @typedef {import('../../test/interfaces/pages/markdown.ts').SitePage} SitePage */
 
 const INDEX = 'docs/reference/library.md'
 
-/** A link to a section of the index whose text begins with a name, such as [`Client`](library.md#halley-dhtclient). */
+/**
+ * A link to a section of the index whose text begins with a name, such as
+ * [`Client`](library.md#halley-dhtclient).
+ */
 const NAMED = /(\[`([\w.-]+)[^\]]*\]\([^)]*)library\.md#([\w-]+)\)/g
 
 /** @param {string} path @param {string} text @param {readonly SitePage[]} generated */

@@ -1,5 +1,6 @@
-// access-log.aso.js: logs who read a value, when, and at which node. Each replica logs the reads that it answered, and the owner can collect these
-// logs. With `everywhere`, each read is stored at all replicas before it is answered.
+// access-log.aso.js: logs who read a value, when, and at which node. Each replica logs the reads
+// that it answered, and the owner can collect these logs. With `everywhere`, each read is stored at
+// all replicas before it is answered.
 const KEPT = 100 // reads
 const ASKED = 8 // nodes: the homes, and the first ones that replace a home when it is down
 

@@ -1,4 +1,5 @@
-// A support agent. A model answers a customer's question with two tools, and a person approves each refund before it is made.
+// A support agent. A model answers a customer's question with two tools, and a person approves each
+// refund before it is made.
 import { comet, type RunAccess } from 'halley-dht/object'
 import OpenAI from 'openai'
 import type Account from './account.ts'

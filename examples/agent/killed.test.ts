@@ -1,4 +1,5 @@
-// The agent on three real nodes. The leader of its run is killed while the model thinks, and the next one while the run waits for approval.
+// The agent on three real nodes. The leader of its run is killed while the model thinks, and the
+// next one while the run waits for approval.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -73,7 +74,8 @@ test('the agent continues when leaders are killed, and refunds once', {
   }
   const liveUrl = () => [...nodes.values()][0]!.url
   const halley = async (...args: string[]) => {
-    // BUSY says that nothing was done. A client then asks again, but a command leaves that to its user.
+    // BUSY says that nothing was done. A client then asks again, but a command leaves that to its
+    // user.
     const { code, out, err } = await until(async () => {
       const result = await captured(...args, '--node', liveUrl())
       return !result.err.endsWith('(BUSY)') && result

@@ -1,5 +1,6 @@
-// A small server that stands in for a language model, with the API of OpenAI's chat completions. It has no intelligence: it lists the
-// invoices, asks to refund the second of two for the same item, and reports how that went.
+// A small server that stands in for a language model, with the API of OpenAI's chat completions. It
+// has no intelligence: it lists the invoices, asks to refund the second of two for the same item,
+// and reports how that went.
 import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'

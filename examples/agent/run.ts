@@ -1,4 +1,5 @@
-// Asks the agent a question at a real node, and approves its refund. A small server on loopback plays the model.
+// Asks the agent a question at a real node, and approves its refund. A small server on loopback
+// plays the model.
 //
 //   node examples/agent/run.ts
 import { readObject } from 'halley-dht/object'

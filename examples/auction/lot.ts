@@ -21,7 +21,9 @@ export default class Lot {
     bids: { key: ['bids.user', 'endsAt', 'bids.amount'], with: ['title', 'open', 'leader'] }
   })
 
-  /** The open lots, 20 at a time. It never asks who calls, so all who watch a page share one query. */
+  /**
+   * The open lots, 20 at a time. It never asks who calls, so all who watch a page share one query.
+   */
   static async endingSoon(after?: string) {
     const [{ items, next }, open] = await Promise.all([
       query(Lot, 'ending', { limit: 20, after }),
@@ -30,7 +32,9 @@ export default class Lot {
     return { lots: items.map(({ id, fields }) => ({ id, ...fields })), open, next }
   }
 
-  /** The lots on which the caller has bid, those that end last first. Other users' names stay here. */
+  /**
+   * The lots on which the caller has bid, those that end last first. Other users' names stay here.
+   */
   static async myBids(after?: string) {
     const user = signedIn()
     const where = { 'bids.user': user }

@@ -1,4 +1,5 @@
-// Tests the auction in a simulated network: its lists agree with the bids, and show nobody another's.
+// Tests the auction in a simulated network: its lists agree with the bids, and show nobody
+// another's.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'

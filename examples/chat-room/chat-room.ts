@@ -1,8 +1,12 @@
-// A chat room that keeps its latest messages. Its onMerge makes the class always-writable: both sides of a partition keep talking.
+// A chat room that keeps its latest messages. Its onMerge makes the class always-writable: both
+// sides of a partition keep talking.
 import { comet, Refusal, type Sibling } from 'halley-dht/object'
 
 interface Message {
-  /** The user, and an id that the client chose at random. So a retry adds nothing, and nobody can replace another user's message. */
+  /**
+   * The user, and an id that the client chose at random. So a retry adds nothing, and nobody can
+   * replace another user's message.
+   */
   key: string
   name: string
   text: string

@@ -1,4 +1,5 @@
-// The chat room in a simulated network: each message is there once, and in the same order for everybody.
+// The chat room in a simulated network: each message is there once, and in the same order for
+// everybody.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,6 @@
-// counter.aso.js: a counter that works on both sides of a split network, and has the right sum afterwards (a PN-counter).
-// Each replica keeps its own share of the count in `local`. A share only grows, so a merge takes the larger value of each.
+// counter.aso.js: a counter that works on both sides of a split network, and has the right sum
+// afterwards (a PN-counter). Each replica keeps its own share of the count in `local`. A share only
+// grows, so a merge takes the larger value of each.
 const MOST = 1e9 // in one put, so that a single put cannot fill the counter
 
 const sum = (shares) => Object.values(shares).reduce((total, share) => total + share, 0)

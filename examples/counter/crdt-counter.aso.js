@@ -1,4 +1,5 @@
-// crdt-counter.aso.js: a counter that works on both sides of a split network, and has the right sum afterwards.
+// crdt-counter.aso.js: a counter that works on both sides of a split network, and has the right sum
+// afterwards.
 const MOST = 1e9 // in one put, so that a single put cannot fill the counter
 
 export default {

@@ -1,4 +1,5 @@
-// Tests the counter in a simulated network: partitions, crashes, and requests with unknown outcomes.
+// Tests the counter in a simulated network: partitions, crashes, and requests with unknown
+// outcomes.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

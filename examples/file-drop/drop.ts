@@ -1,4 +1,5 @@
-// `drop.ts BOOTSTRAP send FILE` offers a file and prints a code. `drop.ts BOOTSTRAP receive CODE` prints the file.
+// `drop.ts BOOTSTRAP send FILE` offers a file and prints a code. `drop.ts BOOTSTRAP receive CODE`
+// prints the file.
 import { createReadStream, statSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { createNode } from 'halley-dht'
@@ -34,7 +35,8 @@ if (verb === 'send') {
     process.stdout.write(chunk.subarray())
   }
   await node.stop()
-  // A broken connection makes the loop throw, but a sender that stops in good order just ends its stream.
+  // A broken connection makes the loop throw, but a sender that stops in good order just ends its
+  // stream.
   const size = Number(argument.split('.')[1])
   if (received < size) throw new Error(`the sender has stopped after ${received} of ${size} bytes`)
 }

@@ -1,4 +1,5 @@
-// `swarm-drop.ts BOOTSTRAP send FILE` offers a file and prints a code. `swarm-drop.ts BOOTSTRAP receive CODE` prints the file.
+// `swarm-drop.ts BOOTSTRAP send FILE` offers a file and prints a code.
+// `swarm-drop.ts BOOTSTRAP receive CODE` prints the file.
 import { accessSync, createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { createNode } from 'halley-dht'

@@ -1,5 +1,6 @@
-// A small libp2p protocol that reads Halley's store. The caller sends keys, and gets `key: value` for each. Every message has its length in
-// front of it. Both sides are pipes from a source through transforms to a sink.
+// A small libp2p protocol that reads Halley's store. The caller sends keys, and gets `key: value`
+// for each. Every message has its length in front of it. Both sides are pipes from a source through
+// transforms to a sink.
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { HalleyNode } from 'halley-dht'
 import * as lengthPrefixed from 'it-length-prefixed'
@@ -45,7 +46,9 @@ async function* encode(texts: Texts) {
     yield lengthPrefixed.encode.single(new TextEncoder().encode(text)).subarray()
 }
 
-/** A sink that waits while the peer is slow, and ends its side of the stream after the last chunk. */
+/**
+ * A sink that waits while the peer is slow, and ends its side of the stream after the last chunk.
+ */
 function sendTo(stream: Stream) {
   return async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
     for await (const chunk of chunks) {

@@ -1,5 +1,5 @@
-// Three Halley nodes run gossipsub and a protocol of their own beside the store. A plain libp2p node hears by gossip which keys have
-// changed, and asks for their values with that protocol.
+// Three Halley nodes run gossipsub and a protocol of their own beside the store. A plain libp2p
+// node hears by gossip which keys have changed, and asks for their values with that protocol.
 //
 //   node examples/gossip/run.ts
 import { noise } from '@chainsafe/libp2p-noise'
@@ -27,7 +27,8 @@ export async function runExample(print: Print): Promise<void> {
       3,
       async (nodes) => {
         const [writer, neighbour] = [nodes[0]!, nodes[2]!]
-        // A node forwards messages to the peers in its mesh, which it builds within a second or two.
+        // A node forwards messages to the peers in its mesh, which it builds within a second or
+        // two.
         const mesh = new Set<string>()
         neighbour.libp2p.services.pubsub.addEventListener('gossipsub:graft', ({ detail }) => {
           mesh.add(detail.peerId)

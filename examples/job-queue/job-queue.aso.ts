@@ -1,5 +1,6 @@
-// A job queue, as an ordered object whose jobs are rows. A worker takes a job with a get, which may wait for one, and reports it with a put
-// when it is done. If that does not happen within a minute, another worker gets the job.
+// A job queue, as an ordered object whose jobs are rows. A worker takes a job with a get, which may
+// wait for one, and reports it with a put when it is done. If that does not happen within a minute,
+// another worker gets the job.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -106,7 +107,10 @@ export default {
     this.serve()
   },
 
-  /** The job that the worker has already, because its answer was lost; or one whose lease has ended; or the oldest. */
+  /**
+   * The job that the worker has already, because its answer was lost; or one whose lease has ended;
+   * or the oldest.
+   */
   take(worker) {
     const now = comet.getSystemTime()
     const id = held.get(worker)

@@ -1,4 +1,5 @@
-// A kanban board of any size. Its cards are rows, so an event costs the same with 20,000 cards as with ten.
+// A kanban board of any size. Its cards are rows, so an event costs the same with 20,000 cards as
+// with ten.
 import { comet, Refusal } from 'halley-dht/object'
 
 export type Column = 'todo' | 'doing' | 'done'
@@ -18,7 +19,10 @@ export default class Kanban {
   counts: Record<Column, number> = { todo: 0, doing: 0, done: 0 }
   lastRank = 0
 
-  /** One page of each column. `below` has the `next` of the page before, for the columns that are not at their top. */
+  /**
+   * One page of each column. `below` has the `next` of the page before, for the columns that are
+   * not at their top.
+   */
   view(below: { todo?: string; doing?: string; done?: string } = {}) {
     return COLUMNS.map((name) => {
       const rows = cards.list({

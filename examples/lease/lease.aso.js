@@ -1,5 +1,6 @@
-// lease.aso.js: a lock with a time limit, as an ordered object. Each new holder gets a larger number, the fencing token. The protected
-// resource refuses tokens that are smaller than the largest one it has seen.
+// lease.aso.js: a lock with a time limit, as an ordered object. Each new holder gets a larger
+// number, the fencing token. The protected resource refuses tokens that are smaller than the
+// largest one it has seen.
 const LONGEST_MS = 60_000
 
 export default {

@@ -1,4 +1,5 @@
-// Tests the lease in a simulated network: it has one holder whatever fails, and each new holder gets a larger token.
+// Tests the lease in a simulated network: it has one holder whatever fails, and each new holder
+// gets a larger token.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// lifetimes.aso.js: measures how long nodes stay in the network. Each replica records every ten minutes which nodes are near the key. Every hour,
-// one replica collects the records of all.
+// lifetimes.aso.js: measures how long nodes stay in the network. Each replica records every ten
+// minutes which nodes are near the key. Every hour, one replica collects the records of all.
 const KEPT = 8 // periods per node
 const NODES = 100 // nodes whose periods are kept: those seen most recently
 const ASKED = 8 // nodes: the homes, and the first ones that replace a home when it is down
@@ -30,7 +30,8 @@ export default {
         for (const period of periods) this.add(this.nodes, id, period)
     this.collected = now
   },
-  // The records of this replica since two intervals before the last collection. Earlier ones were collected then.
+  // The records of this replica since two intervals before the last collection. Earlier ones were
+  // collected then.
   since(at) {
     const from = at - 2 * this.everyMs
     const recent = ([id, periods]) => [id, periods.filter(([, last]) => last > from)]
@@ -45,7 +46,8 @@ export default {
         for (const period of periods) this.add(this.nodes, id, period)
     return this
   },
-  // Two periods are joined if no record is missing between them. Timers may be late by half an interval.
+  // Two periods are joined if no record is missing between them. Timers may be late by half an
+  // interval.
   add(nodes, id, [first, last]) {
     nodes[id] ??= []
     const periods = nodes[id]

@@ -1,4 +1,5 @@
-// Shows how an object records the lifetimes of three nodes. It records them every two seconds instead of every ten minutes.
+// Shows how an object records the lifetimes of three nodes. It records them every two seconds
+// instead of every ten minutes.
 //
 //   node examples/lifetimes/run.ts
 import { readFile } from 'node:fs/promises'
@@ -13,7 +14,10 @@ export async function runExample(print: Print): Promise<void> {
     3,
     async (nodes) => {
       await nodes[0]!.put('lives', { code, value: { everyMs: 2_000, collectMs: 4_000 } })
-      /** The longest period of each node. On a busy machine a record may be late, and then a node has several periods. */
+      /**
+       * The longest period of each node. On a busy machine a record may be late, and then a node
+       * has several periods.
+       */
       const lives = async () => {
         const seen = (await nodes[0]!.get('lives')).value as unknown as Seen
         return Object.values(seen).map((lives) =>

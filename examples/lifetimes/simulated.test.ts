@@ -16,7 +16,10 @@ async function see(node: TestNode): Promise<Seen> {
 const minutes = (periods: Seen[string] = []) =>
   periods.map(([first, last]) => Math.round((last - first) / MINUTE))
 
-/** Asserts a single session of at least `least` minutes. Observations since the last collection are not included yet. */
+/**
+ * Asserts a single session of at least `least` minutes. Observations since the last collection are
+ * not included yet.
+ */
 function assertOne(seen: Seen, id: string, least: number): void {
   const [life = 0, ...others] = minutes(seen[id])
   assert.deepEqual(others, [], id)

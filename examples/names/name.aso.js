@@ -1,4 +1,5 @@
-// name.aso.js: a name that points to an address. Its holder renews its lease, changes the address, or transfers it to another user.
+// name.aso.js: a name that points to an address. Its holder renews its lease, changes the address,
+// or transfers it to another user.
 const LEASE_MS = 30 * 24 * 3_600_000
 
 export default {
@@ -25,7 +26,8 @@ export default {
     if (Date.now() < this.until) comet.setTimer('lease', { at: this.until })
     else comet.deleteSelf()
   },
-  // Without a merge, a sale that crosses the seller's renewal would leave two versions, and each would refuse the other's holder.
+  // Without a merge, a sale that crosses the seller's renewal would leave two versions, and each
+  // would refuse the other's holder.
   onMerge(siblings) {
     const states = siblings.filter(({ rival }) => !rival).map(({ state }) => state)
     const [latest] = states.sort((a, b) => b.transfers - a.transfers || b.changedAt - a.changedAt)

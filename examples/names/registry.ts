@@ -1,4 +1,5 @@
-// A registry of names, each of which is a single object. The registrar's key owns their code, and users hold the names.
+// A registry of names, each of which is a single object. The registrar's key owns their code, and
+// users hold the names.
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode, OperatorKey } from 'halley-dht'
 import type { User } from 'halley-dht/client'
@@ -49,7 +50,10 @@ export function change(node: Node, ownedBy: string, name: string, user: User, va
   return node.put(`name/${name}`, { value, ownedBy, user, update: true })
 }
 
-/** Readers know only the registrar's public key. They follow its fixes, and never get a stranger's object. */
+/**
+ * Readers know only the registrar's public key. They follow its fixes, and never get a stranger's
+ * object.
+ */
 export async function resolve(
   node: Node,
   ownedBy: string,

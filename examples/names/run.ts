@@ -1,4 +1,5 @@
-// A registrar registers a name, and later fixes its code through another node. The name's seller cannot take it back.
+// A registrar registers a name, and later fixes its code through another node. The name's seller
+// cannot take it back.
 //
 //   node examples/names/run.ts
 import { createOperatorKey, type HalleyError } from 'halley-dht'

@@ -1,4 +1,5 @@
-// Tests the registry on a simulated open network: leases, transfers, a fix of the code, strangers, and partitions.
+// Tests the registry on a simulated open network: leases, transfers, a fix of the code, strangers,
+// and partitions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createOperatorKey } from 'halley-dht'
@@ -59,7 +60,10 @@ const TEN_MINUTE_LEASE = FIXED.replace('30 * 24 * 3_600_000', '600_000')
 const renew = { renew: true } as const
 const address = 'ann.example'
 
-/** For each name: what ann asks on the first side, what she asks on the second side after that, and the result. */
+/**
+ * For each name: what ann asks on the first side, what she asks on the second side after that, and
+ * the result.
+ */
 const CROSSINGS: Record<
   string,
   { first: Change[]; second: Change[]; holder: User; address: string | null }

@@ -1,4 +1,5 @@
-// one-time.aso.js: a value that can be read a limited number of times, once by default. It is an ordered object.
+// one-time.aso.js: a value that can be read a limited number of times, once by default. It is an
+// ordered object.
 const MOST = 100 // reads
 
 export default {
@@ -14,7 +15,8 @@ export default {
     if (++this.reads >= this.limit) this.value = null
     return value
   },
-  // Otherwise a reader at the creator's node could put the value back, and its recipient would not notice.
+  // Otherwise a reader at the creator's node could put the value back, and its recipient would not
+  // notice.
   onDelete() {
     return false
   }

@@ -1,4 +1,5 @@
-// Tests the one-time value in a simulated network: it is read exactly as often as allowed, whatever fails.
+// Tests the one-time value in a simulated network: it is read exactly as often as allowed, whatever
+// fails.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

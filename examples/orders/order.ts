@@ -1,4 +1,5 @@
-// An order reserves its articles, has the payment provider charge for them, and releases them if either fails.
+// An order reserves its articles, has the payment provider charge for them, and releases them if
+// either fails.
 import { comet, type RunAccess } from 'halley-dht/object'
 import type Stock from './stock.ts'
 
@@ -24,7 +25,8 @@ export default async function order(counts: Record<string, number>) {
   )
   const problem =
     prices.find((price) => price.status === 'rejected')?.reason.message ??
-    // A cancellation prevents the charge, but does not interrupt its retries, because only an answer tells whether the buyer has paid.
+    // A cancellation prevents the charge, but does not interrupt its retries, because only an
+    // answer tells whether the buyer has paid.
     (comet.signal.aborted ? 'the order was cancelled' : await comet.cleanup(() => charge(cents)))
   if (problem === undefined) return { cents }
   const reserved = lines.filter((_, at) => prices[at]?.status === 'fulfilled')
@@ -34,7 +36,10 @@ export default async function order(counts: Record<string, number>) {
   return { problem: String(problem) }
 }
 
-/** Returns why the buyer has not paid. Throws if that is unclear: the articles then stay reserved, and a person decides. */
+/**
+ * Returns why the buyer has not paid. Throws if that is unclear: the articles then stay reserved,
+ * and a person decides.
+ */
 async function charge(cents: number) {
   const body = JSON.stringify({ order: comet.runId, buyer: comet.caller.user, cents })
   const headers = {

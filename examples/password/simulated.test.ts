@@ -1,4 +1,5 @@
-// Tests the password object in a simulated network: wrong guesses, and password changes during a partition.
+// Tests the password object in a simulated network: wrong guesses, and password changes during a
+// partition.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -45,7 +46,8 @@ test('after changes on both sides of a split the latest wins, and the old passwo
   await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   const [here, , , , , there] = network.nodes
   await here!.put('safe', { code, value: VALUE })
-  // Raise this side's version counter, so that its versions sort after the other side's although they are older.
+  // Raise this side's version counter, so that its versions sort after the other side's although
+  // they are older.
   for (const secret of ['a', 'b'])
     await here!.put('safe', { value: { password: 'correct horse', secret }, update: true })
   await network.advance('1m')

@@ -1,4 +1,5 @@
-// Starts a PostgreSQL for the script and the test of this example: on loopback, in a temporary folder that is deleted afterwards.
+// Starts a PostgreSQL for the script and the test of this example: on loopback, in a temporary
+// folder that is deleted afterwards.
 import { execFile, execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -14,7 +14,10 @@ export async function openLedger(sql: Sql) {
     booked_at timestamptz not null default now()
   )`
   return {
-    /** Adds to an account, or takes from it. A step may run more than once, so the entry has a key, and only the first attempt books. */
+    /**
+     * Adds to an account, or takes from it. A step may run more than once, so the entry has a key,
+     * and only the first attempt books.
+     */
     book: (account: string, cents: number, key: string) =>
       sql.begin(async (sql) => {
         // If another attempt has not committed yet, this waits for it.

@@ -1,4 +1,5 @@
-// The example with a real node and a real PostgreSQL. Its server of steps is killed after a commit, before it has responded.
+// The example with a real node and a real PostgreSQL. Its server of steps is killed after a commit,
+// before it has responded.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'

@@ -3,7 +3,8 @@ import { comet } from 'halley-dht/object'
 import { steps } from 'halley-dht/steps'
 import type { Ledger } from './ledger.ts'
 
-// A booking is retried for about four days, so that it outlasts an outage of the database. The default would give up after 15 seconds.
+// A booking is retried for about four days, so that it outlasts an outage of the database. The
+// default would give up after 15 seconds.
 const ledger = steps<Ledger>('https://ledger.internal', { attempts: 5_000 })
 
 export default async function purchase(account: string, cents: number) {

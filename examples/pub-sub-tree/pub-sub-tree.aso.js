@@ -1,5 +1,6 @@
-// pub-sub-tree.aso.js: one topic in a tree of topics. What is published at the root is passed down to all of them, and subscribers can wait at any.
-// The code has to be signed, because the object puts to other keys.
+// pub-sub-tree.aso.js: one topic in a tree of topics. What is published at the root is passed down
+// to all of them, and subscribers can wait at any. The code has to be signed, because the object
+// puts to other keys.
 const KEPT = 10 // publications
 const LONGEST = 1_000 // characters of one, as JSON
 const MOST = 400 // subscribers that wait at a time

@@ -1,4 +1,5 @@
-// Builds a tree of topics with one root, two branches and four leaves. Subscribers wait at the leaves for what is published at the root.
+// Builds a tree of topics with one root, two branches and four leaves. Subscribers wait at the
+// leaves for what is published at the root.
 //
 //   node examples/pub-sub-tree/run.ts
 import { codeOf, type Print, until, withNodes } from '../support/local-network.ts'

@@ -1,4 +1,5 @@
-// Tests the topic tree in a simulated network: despite failed nodes, exhausted budgets and partitions, every leaf gets every message.
+// Tests the topic tree in a simulated network: despite failed nodes, exhausted budgets and
+// partitions, every leaf gets every message.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'

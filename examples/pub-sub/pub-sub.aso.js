@@ -1,5 +1,5 @@
-// pub-sub.aso.js: a topic. A waiting get is answered when something is published. A subscriber sends the names of the news that it has seen, and
-// gets the others.
+// pub-sub.aso.js: a topic. A waiting get is answered when something is published. A subscriber
+// sends the names of the news that it has seen, and gets the others.
 const KEPT = 10 // publications
 const LONGEST = 1_000 // characters of one, as JSON
 const MOST = 400 // subscribers that wait at a time

@@ -1,4 +1,5 @@
-// Tests a topic in a simulated network: no subscriber is forgotten after a node failure or a partition.
+// Tests a topic in a simulated network: no subscriber is forgotten after a node failure or a
+// partition.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

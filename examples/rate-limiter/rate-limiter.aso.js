@@ -1,5 +1,5 @@
-// rate-limiter.aso.js: limits the requests of each caller with a token bucket. The buckets are in `local`, so each get is answered by one replica
-// without a write to the others.
+// rate-limiter.aso.js: limits the requests of each caller with a token bucket. The buckets are in
+// `local`, so each get is answered by one replica without a write to the others.
 const MOST = 200 // buckets
 
 export default {

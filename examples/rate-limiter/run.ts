@@ -1,4 +1,5 @@
-// Two users of an application, which asks the rate limiter before it serves them. Each has a bucket of five tokens.
+// Two users of an application, which asks the rate limiter before it serves them. Each has a bucket
+// of five tokens.
 //
 //   node examples/rate-limiter/run.ts
 import { readFile } from 'node:fs/promises'

@@ -1,5 +1,5 @@
-// recursive-get.aso.js: a folder whose entries are the keys of other folders. A get with a path goes from object to object. The code has to be
-// signed, because the object gets other keys.
+// recursive-get.aso.js: a folder whose entries are the keys of other folders. A get with a path
+// goes from object to object. The code has to be signed, because the object gets other keys.
 export default {
   entries: crdt.map(crdt.latest('')), // name → key
   value: crdt.latest(null),

@@ -1,4 +1,5 @@
-// Tests recursive gets in a simulated network: with crashes, cycles, and paths beyond the depth limit.
+// Tests recursive gets in a simulated network: with crashes, cycles, and paths beyond the depth
+// limit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from 'halley-dht'

@@ -1,4 +1,5 @@
-// replica-monitor.aso.js: records which nodes have held the object, and who read it there. Every ten minutes, one replica asks the others.
+// replica-monitor.aso.js: records which nodes have held the object, and who read it there. Every
+// ten minutes, one replica asks the others.
 const ASKED = 8 // nodes: the homes, and the first ones that replace a home when it is down
 
 export default {

@@ -1,4 +1,5 @@
-// Shows how an object records where its copies are and who reads them. It does so every second instead of every ten minutes.
+// Shows how an object records where its copies are and who reads them. It does so every second
+// instead of every ten minutes.
 //
 //   node examples/replica-monitor/run.ts
 import { readFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// Tests the replica monitor in a simulated network: homes fail, fallbacks take over, and both sides of a partition are merged.
+// Tests the replica monitor in a simulated network: homes fail, fallbacks take over, and both sides
+// of a partition are merged.
 
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// replication.aso.js: an object that copies itself to the nodes nearest to its key, every ten minutes.
+// replication.aso.js: an object that copies itself to the nodes nearest to its key, every ten
+// minutes.
 export default {
   value: null,
   selectReplicas(neighbors) {

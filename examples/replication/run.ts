@@ -1,5 +1,5 @@
-// Shows how an object copies itself to the nodes nearest to its key, and survives the loss of its homes. It does so every second instead of
-// every ten minutes.
+// Shows how an object copies itself to the nodes nearest to its key, and survives the loss of its
+// homes. It does so every second instead of every ten minutes.
 //
 //   node examples/replication/run.ts
 import { readFile } from 'node:fs/promises'
@@ -36,7 +36,8 @@ export async function runExample(print: Print): Promise<void> {
   )
 }
 
-// Counts the copies that were sent to the three other nodes, or were not needed. After three rounds, all nodes have the change.
+// Counts the copies that were sent to the three other nodes, or were not needed. After three
+// rounds, all nodes have the change.
 function rounds(nodes: readonly HalleyNode[]): number {
   const counts = nodes.map((node) => node.status().counters)
   return counts.reduce(

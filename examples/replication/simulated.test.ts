@@ -1,4 +1,5 @@
-// Tests the self-replicating object in a simulated network: loss of its homes, a partition, and deletion.
+// Tests the self-replicating object in a simulated network: loss of its homes, a partition, and
+// deletion.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Two people use the editor in two browsers, at two gateways of a cluster of three processes, while the document's leader is killed.
+// Two people use the editor in two browsers, at two gateways of a cluster of three processes, while
+// the document's leader is killed.
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -98,7 +99,8 @@ test('shared document: two browsers keep all edits through the loss of the leade
     await page.focus('.cm-content')
     return page
   }
-  // Ann loses her gateway together with the leader. Her spare one opens only shortly before, because a slow leader would send her there.
+  // Ann loses her gateway together with the leader. Her spare one opens only shortly before,
+  // because a slow leader would send her there.
   const spare = await startProxy(t, third.http)
   spare.badGateways = Number.POSITIVE_INFINITY
   const [ann, bob] = [

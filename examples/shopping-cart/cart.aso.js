@@ -1,5 +1,6 @@
-// cart.aso.js: Dynamo's shopping cart. An item can be added on either side of a split, and no merge loses it. A removal only removes items that its replica has seen.
-// Each added item has a random tag. The tags of removed items are kept, so that a merge does not bring them back.
+// cart.aso.js: Dynamo's shopping cart. An item can be added on either side of a split, and no merge
+// loses it. A removal only removes items that its replica has seen. Each added item has a random
+// tag. The tags of removed items are kept, so that a merge does not bring them back.
 export default {
   items: {}, // tag → item
   removed: {}, // tag → true

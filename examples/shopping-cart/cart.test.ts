@@ -1,4 +1,5 @@
-// Tests the cart on real nodes, as its README describes, and checks that the merge of cart.aso.js does not undo a removal.
+// Tests the cart on real nodes, as its README describes, and checks that the merge of cart.aso.js
+// does not undo a removal.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'

@@ -1,4 +1,5 @@
-// crdt-cart.aso.js: Dynamo's shopping cart. An item can be added on either side of a split, and no merge loses it. A removal only removes what its side has seen.
+// crdt-cart.aso.js: Dynamo's shopping cart. An item can be added on either side of a split, and no
+// merge loses it. A removal only removes what its side has seen.
 export default {
   items: crdt.set(),
   onUpdate({ add, remove }) {

@@ -1,5 +1,5 @@
-// Fills a cart on both sides of a split network in two ways: as an object that merges its versions, and as a plain value whose versions the
-// client has to merge.
+// Fills a cart on both sides of a split network in two ways: as an object that merges its versions,
+// and as a plain value whose versions the client has to merge.
 //
 //   node examples/shopping-cart/split.ts
 import { mkdtempDisposable, readFile } from 'node:fs/promises'
@@ -67,8 +67,8 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
   }
 }
 
-// One copy is enough for a read, so a read could miss a version. This waits until the nodes have compared their copies, which they do by
-// themselves.
+// One copy is enough for a read, so a read could miss a version. This waits until the nodes have
+// compared their copies, which they do by themselves.
 async function allCompared(...nodes: readonly HalleyNode[]): Promise<void> {
   for (let check = 0; check < CHECKS; check++) {
     const seen = await Promise.all(

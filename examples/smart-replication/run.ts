@@ -1,4 +1,5 @@
-// Shows how an object keeps four copies of itself. It counts them every second instead of every ten minutes.
+// Shows how an object keeps four copies of itself. It counts them every second instead of every ten
+// minutes.
 //
 //   node examples/smart-replication/run.ts
 import { readFile } from 'node:fs/promises'

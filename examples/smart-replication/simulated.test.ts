@@ -1,4 +1,5 @@
-// Tests smart replication in a simulated network: the object adds copies only when nodes fail, and survives a partition.
+// Tests smart replication in a simulated network: the object adds copies only when nodes fail, and
+// survives a partition.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

@@ -1,5 +1,6 @@
-// smart-replication.aso.js: an object that keeps `least` copies of itself, and moves them as little as possible. Every ten minutes it asks the nodes
-// near its key whether they have a copy. Those that do keep it. If there are too few, it chooses more nodes, first in networks without a copy.
+// smart-replication.aso.js: an object that keeps `least` copies of itself, and moves them as little
+// as possible. Every ten minutes it asks the nodes near its key whether they have a copy. Those
+// that do keep it. If there are too few, it chooses more nodes, first in networks without a copy.
 export default {
   value: null,
   least: 6,

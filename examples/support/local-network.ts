@@ -1,11 +1,17 @@
-// Starts a small network for the script of an example. Its nodes run in this process, on loopback, and keep their objects in memory.
+// Starts a small network for the script of an example. Its nodes run in this process, on loopback,
+// and keep their objects in memory.
 import { setTimeout } from 'node:timers/promises'
 import { type CreateNodeOptions, createNode, type HalleyNode } from 'halley-dht'
 
-/** Prints a line of the script: to the terminal, or to the test that compares it with the README. */
+/**
+ * Prints a line of the script: to the terminal, or to the test that compares it with the README.
+ */
 export type Print = (line: string) => void
 
-/** Generous timeouts. All nodes share one process, and on a busy machine they would otherwise consider each other down. */
+/**
+ * Generous timeouts. All nodes share one process, and on a busy machine they would otherwise
+ * consider each other down.
+ */
 export const GENEROUS_TIMEOUTS = {
   replicaTimeoutMs: 10_000,
   coordinatorTimeoutMs: 30_000,

@@ -1,4 +1,5 @@
-// Signs the objects of examples that address other keys: only code that an operator has signed may do that.
+// Signs the objects of examples that address other keys: only code that an operator has signed may
+// do that.
 import { readFile } from 'node:fs/promises'
 import { createOperatorKey, signCode } from 'halley-dht'
 

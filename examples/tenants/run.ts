@@ -1,4 +1,5 @@
-// An owner invites a user by address and later removes him, while his page watches the issues. The network is simulated.
+// An owner invites a user by address and later removes him, while his page watches the issues. The
+// network is simulated.
 //
 //   node examples/tenants/run.ts
 import type { HalleyError } from 'halley-dht'

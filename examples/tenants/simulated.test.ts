@@ -1,4 +1,5 @@
-// Tests the tracker in a simulated network: an address has one owner whatever fails, and tenants are kept apart.
+// Tests the tracker in a simulated network: an address has one owner whatever fails, and tenants
+// are kept apart.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'

@@ -4,8 +4,8 @@ import { readFile } from 'node:fs/promises'
 import type { Print } from '../support/local-network.ts'
 
 /**
- * The beginnings of lines whose numbers may differ from the README, each with the allowed difference as a share. These numbers are random,
- * and change with the code of the network.
+ * The beginnings of lines whose numbers may differ from the README, each with the allowed
+ * difference as a share. These numbers are random, and change with the code of the network.
  */
 export type Tolerances = Readonly<Record<string, number>>
 
@@ -31,7 +31,10 @@ export async function checkReadme(
   assert.equal(`${printed.join('\n')}\n`, shown)
 }
 
-/** Returns the line of the README if the printed one differs only within the tolerance, otherwise the printed one. */
+/**
+ * Returns the line of the README if the printed one differs only within the tolerance, otherwise
+ * the printed one.
+ */
 function withinTolerance(line: string, shown: string, tolerances: Tolerances): string {
   const [, share = 0] = Object.entries(tolerances).find(([begin]) => line.startsWith(begin)) ?? []
   const isNear = numbersOf(line).every((number, at) => {

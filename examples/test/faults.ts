@@ -1,4 +1,5 @@
-// A helper for the tests of the examples with ordered objects: clients compete for one object while a fault hits its Raft group.
+// A helper for the tests of the examples with ordered objects: clients compete for one object while
+// a fault hits its Raft group.
 import type { HalleyError } from 'halley-dht'
 import type { TestNetwork, TestNode } from 'halley-dht/testing'
 
@@ -21,8 +22,8 @@ export async function membersOf(network: TestNetwork, key: string): Promise<Test
 }
 
 /**
- * One client at each node asks at once, and the fault strikes. It is over when all have an answer or an error. Then each client without an
- * answer retries through another node, with the same id.
+ * One client at each node asks at once, and the fault strikes. It is over when all have an answer
+ * or an error. Then each client without an answer retries through another node, with the same id.
  * @returns the answer of each client
  */
 export async function compete<T>(

@@ -1,4 +1,5 @@
-// Each workflow that moves money meets an outage of 30 s at each of its requests, a cancellation at each of its steps, and both at once.
+// Each workflow that moves money meets an outage of 30 s at each of its requests, a cancellation at
+// each of its steps, and both at once.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
@@ -9,7 +10,9 @@ import type Account from '../agent/account.ts'
 import { answerTo } from '../agent/model.ts'
 import type Stock from '../orders/stock.ts'
 
-/** The request of a run from which its destination is away, if any, and when the run is cancelled. */
+/**
+ * The request of a run from which its destination is away, if any, and when the run is cancelled.
+ */
 interface Trouble {
   readonly awayFrom: number | undefined
   readonly cancel: 'never' | 'at once' | 'later'
@@ -30,7 +33,10 @@ async function open(servers: NonNullable<TestNetworkOptions['servers']>, ...file
   }
   let served = Number.POSITIVE_INFINITY
   let runs = 0
-  /** Returns the status in which the run ends. @param goOn what the run waits for, ten seconds after its start */
+  /**
+   * Returns the status in which the run ends.
+   * @param goOn what the run waits for, ten seconds after its start
+   */
   const play = async (
     { awayFrom, cancel }: Trouble,
     name: string,

@@ -66,7 +66,8 @@ async function openTwice(
   const browser = await startBrowser(t)
   const open = async () => {
     const page = await browser.newPage()
-    // A script may still run after the page has loaded. Each of them listens to its form before it watches.
+    // A script may still run after the page has loaded. Each of them listens to its form before it
+    // watches.
     await Promise.all([page.waitForEvent('websocket'), page.goto(origin)])
     return page
   }

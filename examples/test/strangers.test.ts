@@ -1,4 +1,5 @@
-// The limits in docs/build/objects/guarding.md: what a stranger can do where no copy of an object can be reached.
+// The limits in docs/build/objects/guarding.md: what a stranger can do where no copy of an object
+// can be reached.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { PutOptions } from 'halley-dht'

@@ -1,4 +1,5 @@
-// Puts a sealed bid into a simulated network. Nobody can read it before its time, and it deletes itself afterwards.
+// Puts a sealed bid into a simulated network. Nobody can read it before its time, and it deletes
+// itself afterwards.
 //
 //   node examples/time-release/run.ts
 import { readFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// time-release.aso.js: a value that can only be read between two moments, such as a sealed bid or a message that expires.
+// time-release.aso.js: a value that can only be read between two moments, such as a sealed bid or a
+// message that expires.
 export default {
   value: null,
   from: 0, // both in milliseconds since 1970

@@ -1,5 +1,6 @@
-// Comet's proximity tracker: offers the 20 nearest peers of its sample. Unmodified clients have no network coordinates, so the gateway serves as a landmark.
-// Neighbours are equally far from it, and two hosts are at least as far apart as their round trips to it differ.
+// Comet's proximity tracker: offers the 20 nearest peers of its sample. Unmodified clients have no
+// network coordinates, so the gateway serves as a landmark. Neighbours are equally far from it, and
+// two hosts are at least as far apart as their round trips to it differ.
 import type { TrackerPeer, TrackerPolicy } from 'halley-dht/object'
 
 const UNKNOWN_MS = 1_000

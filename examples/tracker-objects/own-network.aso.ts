@@ -1,4 +1,5 @@
-// Offers the peers of the client's own network, and only a few others. Clients ignore the order of an answer, so the rest is left out.
+// Offers the peers of the client's own network, and only a few others. Clients ignore the order of
+// an answer, so the rest is left out.
 import type { TrackerPolicy } from 'halley-dht/object'
 
 export default {

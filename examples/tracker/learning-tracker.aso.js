@@ -1,5 +1,6 @@
-// learning-tracker.aso.js: tracker.aso.js, which also learns. Peers measure the round-trip times to the peers that they were offered, and report
-// them with their next get. For these two peers, the report replaces the distance by coordinates.
+// learning-tracker.aso.js: tracker.aso.js, which also learns. Peers measure the round-trip times to
+// the peers that they were offered, and report them with their next get. For these two peers, the
+// report replaces the distance by coordinates.
 const OFFERED = 20
 const PEERS = 200
 const STALE_MS = 1_800_000
@@ -46,7 +47,8 @@ export default {
       distance(this.peers[name], this.peers[other]) + (local.lacks[a] ?? 0) + (local.lacks[b] ?? 0)
     )
   },
-  // If two peers report different times for each other, the longer one counts. So a peer cannot make itself appear nearer.
+  // If two peers report different times for each other, the longer one counts. So a peer cannot
+  // make itself appear nearer.
   learn(name, reports) {
     let doubted
     for (const [other, ms] of Object.entries(reports).slice(0, OFFERED)) {
@@ -61,7 +63,8 @@ export default {
     }
     if (doubted !== undefined) this.judge(doubted)
   },
-  // If a peer is farther from those that measured it than its coordinates say, the difference is added to its distance from all peers.
+  // If a peer is farther from those that measured it than its coordinates say, the difference is
+  // added to its distance from all peers.
   judge(name) {
     const number = local.numbers[name]
     const lacks = []
@@ -83,14 +86,16 @@ export default {
     numbers[name] = number
     for (let at = 0; at < PEERS; at++) if (at !== number) reports[pairOf(at, number)] = 0
   },
-  // Drops peers without a recent announcement. If that makes no room, it drops the one with the oldest.
+  // Drops peers without a recent announcement. If that makes no room, it drops the one with the
+  // oldest.
   forget(now) {
     for (const name in this.peers) if (now - this.peers[name].at > STALE_MS) delete this.peers[name]
     const names = Object.keys(this.peers)
     if (names.length < PEERS) return
     delete this.peers[names.reduce((a, b) => (this.peers[b].at < this.peers[a].at ? b : a))]
   },
-  // The latest announcement of each peer wins. A peer for which there is no room will announce itself again within minutes.
+  // The latest announcement of each peer wins. A peer for which there is no room will announce
+  // itself again within minutes.
   onMerge(siblings) {
     let room = PEERS - Object.keys(this.peers).length
     for (const { state } of siblings)

@@ -1,4 +1,5 @@
-// Announces peers at both trackers, and shows whom they are offered: by the coordinates of their nodes, and by measured round-trip times.
+// Announces peers at both trackers, and shows whom they are offered: by the coordinates of their
+// nodes, and by measured round-trip times.
 //
 //   node examples/tracker/run.ts
 import { readFile } from 'node:fs/promises'

@@ -1,5 +1,5 @@
-// Tests both trackers in a simulated network, with distant peers, churn and partitions. For the learning tracker, peers also measure each
-// other, and some lie.
+// Tests both trackers in a simulated network, with distant peers, churn and partitions. For the
+// learning tracker, peers also measure each other, and some lie.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

@@ -1,5 +1,6 @@
-// tracker.aso.js: helps the peers of a swarm to find near ones. A get announces its caller, and answers the nearest other peers. The distance comes
-// from the network coordinates of the nodes through which the peers ask.
+// tracker.aso.js: helps the peers of a swarm to find near ones. A get announces its caller, and
+// answers the nearest other peers. The distance comes from the network coordinates of the nodes
+// through which the peers ask.
 const OFFERED = 20
 const PEERS = 200
 const STALE_MS = 1_800_000
@@ -29,14 +30,16 @@ export default {
       .slice(0, OFFERED)
       .map((peer) => ({ peer, address: this.peers[peer].address, ms: Math.round(ms[peer]) }))
   },
-  // Drops peers without a recent announcement. If that makes no room, it drops the one with the oldest.
+  // Drops peers without a recent announcement. If that makes no room, it drops the one with the
+  // oldest.
   forget(now) {
     for (const name in this.peers) if (now - this.peers[name].at > STALE_MS) delete this.peers[name]
     const names = Object.keys(this.peers)
     if (names.length < PEERS) return
     delete this.peers[names.reduce((a, b) => (this.peers[b].at < this.peers[a].at ? b : a))]
   },
-  // The latest announcement of each peer wins. A peer for which there is no room will announce itself again within minutes.
+  // The latest announcement of each peer wins. A peer for which there is no room will announce
+  // itself again within minutes.
   onMerge(siblings) {
     let room = PEERS - Object.keys(this.peers).length
     for (const { state } of siblings)

@@ -1,4 +1,5 @@
-// A peer's DHT node: `bittorrent-dht`, the package that WebTorrent uses, unmodified. Only its socket leads to the simulated internet.
+// A peer's DHT node: `bittorrent-dht`, the package that WebTorrent uses, unmodified. Only its
+// socket leads to the simulated internet.
 import { EventEmitter, once } from 'node:events'
 import { promisify } from 'node:util'
 import { Client } from 'bittorrent-dht'
@@ -6,7 +7,10 @@ import type { Internet } from './internet.ts'
 
 export const PORT = 6881
 
-/** The package times queries by the real clock, which says nothing about the simulated one. No packet is lost here. */
+/**
+ * The package times queries by the real clock, which says nothing about the simulated one. No
+ * packet is lost here.
+ */
 const TIMEOUT_MS = 3_600_000
 
 export class Peer {

@@ -1,11 +1,15 @@
-// A model of how long a download takes with the peers that a tracker offered. It runs in steps of a tenth of a second.
+// A model of how long a download takes with the peers that a tracker offered. It runs in steps of a
+// tenth of a second.
 //
-// One peer of a hundred has the file, which has 256 pieces of 256 KB. Each peer connects to eight random ones of those that it was offered,
-// because clients do not know which are near. A connection works in both directions. It sends one piece after the other,
-// chosen at random from those that the receiver needs. Two things limit a connection:
+// One peer of a hundred has the file, which has 256 pieces of 256 KB. Each peer connects to eight
+// random ones of those that it was offered, because clients do not know which are near. A
+// connection works in both directions. It sends one piece after the other, chosen at random from
+// those that the receiver needs. Two things limit a connection:
 //
-// - the round-trip time: it carries 56 KB per round trip, like TCP when one packet of a thousand is lost (segment × 1.22 / √loss);
-// - the sender's uplink, which is shared by its active connections. What one cannot use, the others can.
+// - the round-trip time: it carries 56 KB per round trip, like TCP when one packet of a thousand is
+//   lost (segment × 1.22 / √loss);
+// - the sender's uplink, which is shared by its active connections. What one cannot use, the others
+//   can.
 import { createPrng } from '@halley/model'
 import { draw } from './random-tracker.ts'
 import type { World } from './world.ts'
@@ -26,12 +30,16 @@ interface Connection {
   /** The piece that is being sent; -1 if none. */
   piece: number
   sentKb: number
-  /** Number of pieces that the sender lacked when it had nothing to send. It need not look again until that changes. */
+  /**
+   * Number of pieces that the sender lacked when it had nothing to send. It need not look again
+   * until that changes.
+   */
   emptyAt: number
 }
 
 /**
- * The download time in seconds of each peer that did not have the file; infinite if it did not get it.
+ * The download time in seconds of each peer that did not have the file; infinite if it did not get
+ * it.
  * @param lineMbits Mbit/s of each peer's line
  */
 export function downloadTimes(

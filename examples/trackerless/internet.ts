@@ -1,7 +1,7 @@
 // A simulated internet for UDP: each packet arrives after the delay between its two hosts.
 //
-// It has a clock of its own, which jumps from one packet to the next. So the gateways measure the same round-trip times however busy the
-// machine is, and a minute of traffic takes a few seconds.
+// It has a clock of its own, which jumps from one packet to the next. So the gateways measure the
+// same round-trip times however busy the machine is, and a minute of traffic takes a few seconds.
 import { setImmediate } from 'node:timers/promises'
 import type { Transport } from '@halley/bittorrent'
 

@@ -1,5 +1,6 @@
-// Draws who was offered whom, as an SVG with one map for each tracker. A wider line means more offers between two places, and a larger disc
-// more offers within one. Squares are places with a gateway.
+// Draws who was offered whom, as an SVG with one map for each tracker. A wider line means more
+// offers between two places, and a larger disc more offers within one. Squares are places with a
+// gateway.
 import { PLACES, type Place, type World } from './world.ts'
 
 export interface Panel {

@@ -1,5 +1,6 @@
-// Runs a BitTorrent swarm without a tracker. Each peer announces itself at all gateways of a Halley network, asks them all, and is offered
-// near peers. The results are compared with a tracker that offers random peers.
+// Runs a BitTorrent swarm without a tracker. Each peer announces itself at all gateways of a Halley
+// network, asks them all, and is offered near peers. The results are compared with a tracker that
+// offers random peers.
 //
 //   node examples/trackerless/run.ts [FILE.svg]
 import { writeFile } from 'node:fs/promises'

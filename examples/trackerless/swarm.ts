@@ -1,4 +1,5 @@
-// A Halley network whose nodes are gateways of the Mainline DHT, and a swarm whose peers find each other through them.
+// A Halley network whose nodes are gateways of the Mainline DHT, and a swarm whose peers find each
+// other through them.
 //
 //   peer (bittorrent-dht) ── simulated internet ──► gateway ──► node ── simulated links ──► the swarm's object at three nodes
 //
@@ -27,7 +28,9 @@ const ARRIVAL_MS = 50
 export interface Outcome {
   /** The distinct peers that each peer was offered. */
   readonly offers: number[][]
-  /** The fewest gateways that any peer has announced itself at, and the fewest that one has asked. */
+  /**
+   * The fewest gateways that any peer has announced itself at, and the fewest that one has asked.
+   */
   readonly announcedAt: number
   readonly asked: number
 }
@@ -48,7 +51,10 @@ export async function runSwarm(world: World, seed: string): Promise<Outcome> {
   }
 }
 
-/** Each peer joins through one gateway and announces itself. When all have done so, each looks the swarm up. */
+/**
+ * Each peer joins through one gateway and announces itself. When all have done so, each looks the
+ * swarm up.
+ */
 async function runPeers(world: World, internet: Internet, gateway: string): Promise<Outcome> {
   const inTurn = <T>(act: (peer: number) => Promise<T>) =>
     Promise.all(
@@ -87,7 +93,10 @@ async function startGateways(
   )
 }
 
-/** Lets the gateways find each other through their network. They stop watching the list then, since a watch keeps the simulation busy. */
+/**
+ * Lets the gateways find each other through their network. They stop watching the list then, since
+ * a watch keeps the simulation busy.
+ */
 async function introduce(network: TestNetwork, gateways: readonly Mainline[]): Promise<void> {
   const now = () => network.time
   const lists = network.nodes.map((node, at) => joinGatewayList(node, gateways[at]!, { now }))

@@ -1,4 +1,5 @@
-// Checks the README's output and picture, and checks its claims in a smaller swarm with another seed.
+// Checks the README's output and picture, and checks its claims in a smaller swarm with another
+// seed.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

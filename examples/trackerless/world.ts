@@ -1,9 +1,12 @@
-// A model of the world: peers in ten places, gateways in six of them, and the round-trip time between any two hosts.
+// A model of the world: peers in ten places, gateways in six of them, and the round-trip time
+// between any two hosts.
 //
 // The round-trip time is the product of two factors, plus a delay for the line of each host:
 //
-//   distance    along the great circle, at 100 km per millisecond (light in fibre, in both directions)
-//   detour      random for each pair of places: log-normal, with a median of 1.4 and a deviation of an eighth
+//   distance    along the great circle, at 100 km per millisecond (light in fibre, in both
+//               directions)
+//   detour      random for each pair of places: log-normal, with a median of 1.4 and a deviation of
+//               an eighth
 //   lines       random for each peer: exponential, with a mean of 4 ms; 0.5 ms for a gateway
 import { createPrng, type Prng } from '@halley/model'
 

@@ -1,13 +1,16 @@
-// Runs the events of a batch (contract.ts) in turn, each on the state that the last successful one left.
+// Runs the events of a batch (contract.ts) in turn, each on the state that the last successful one
+// left.
 //
 //   next event ──► attempt in this thread (pool/attempts.ts) ──► outcome ──► the caller takes it ──► next event
 //        └───────► one job on a worker for all that are left (machine/in-turn.ts) ──► outcomes ──┘
 //
-// An attempt runs an event within small limits. If it exceeds them, it is discarded, and a worker runs the event. The batch ends early after BATCH.steps,
-// after an event that creates or deletes the object, and at an event that awaits the host.
+// An attempt runs an event within small limits. If it exceeds them, it is discarded, and a worker
+// runs the event. The batch ends early after BATCH.steps, after an event that creates or deletes
+// the object, and at an event that awaits the host.
 //
-// The state is never decoded into a JavaScript value. It passes from event to event as a "message", which is an array in QuickJS's binary format
-// (values/format.ts). The machine (machine/machine.ts) also translates it to CBOR (translation/). Only a state that the translation does not support, or
+// The state is never decoded into a JavaScript value. It passes from event to event as a "message",
+// which is an array in QuickJS's binary format (values/format.ts). The machine (machine/machine.ts)
+// also translates it to CBOR (translation/). Only a state that the translation does not support, or
 // that is too large, goes through the general codecs, which also explain what is wrong with it.
 import { decodeBoxed, decodeValue, encodeValue, PLAIN_VALUE_BYTES } from '@halley/model'
 import type {
@@ -39,9 +42,14 @@ export interface SuspendedHandler {
   readonly invocation: Invocation
   readonly request: MachineRequest
   readonly fairness: string
-  /** The worker that holds the handler. Undefined while the handler waits in the caller's thread. */
+  /**
+   * The worker that holds the handler. Undefined while the handler waits in the caller's thread.
+   */
   workerId: WorkerId | undefined
-  /** With `Batch.resumesInline`: the handler's object, and the results of its calls so far. A worker needs them to repeat the handler. */
+  /**
+   * With `Batch.resumesInline`: the handler's object, and the results of its calls so far. A worker
+   * needs them to repeat the handler.
+   */
   readonly inline?: { readonly object: string; readonly results: Uint8Array[] }
 }
 
@@ -67,7 +75,10 @@ export class BatchRun implements PlannedJob {
   readonly events: number
   readonly stateBytes: number
   #state: Uint8Array | undefined
-  /** The state as the message `[state]`. Undefined if there is no state, or if it is not translated yet or cannot be. */
+  /**
+   * The state as the message `[state]`. Undefined if there is no state, or if it is not translated
+   * yet or cannot be.
+   */
   #message: Uint8Array | undefined
   #local: Value | undefined
   /** The index of the next event, and the steps that the earlier events have taken. */
@@ -76,7 +87,10 @@ export class BatchRun implements PlannedJob {
   #isOver = false
   /** Caches the invocation of the next event. */
   #next: Invocation | undefined
-  /** The most events to send to a worker. A job that ends early lowers it, so that the same events are not sent over and over. */
+  /**
+   * The most events to send to a worker. A job that ends early lowers it, so that the same events
+   * are not sent over and over.
+   */
   #window = Number.POSITIVE_INFINITY
 
   constructor(batch: Batch, parts: BatchParts, hash: string, limits: RunLimits) {
@@ -150,9 +164,13 @@ export class BatchRun implements PlannedJob {
     })
   }
 
-  /** Passes a job's replies to the caller. If the caller rejects a change of state, the later replies are ignored, and their events run again. */
+  /**
+   * Passes a job's replies to the caller. If the caller rejects a change of state, the later
+   * replies are ignored, and their events run again.
+   */
   #takeAll(answer: MachineReply, requests: readonly EventRequest[], workerId: WorkerId): void {
-    // The worker was lost, and any of the events may be the cause. From now on each event gets a job of its own.
+    // The worker was lost, and any of the events may be the cause. From now on each event gets a
+    // job of its own.
     const isLost = !answer.ok && answer.following === undefined && LOSSES.has(answer.error.code)
     if (isLost && requests.length > 1) {
       this.#window = 1
@@ -176,8 +194,9 @@ export class BatchRun implements PlannedJob {
   }
 
   /**
-   * Handles an event that awaits a host call. Only a batch's first event may, so any later one is discarded. That ends the batch, unless the event ran on
-   * a state that the caller has rejected (`isInStep` is false): on the right state it might not wait.
+   * Handles an event that awaits a host call. Only a batch's first event may, so any later one is
+   * discarded. That ends the batch, unless the event ran on a state that the caller has rejected
+   * (`isInStep` is false): on the right state it might not wait.
    */
   #waits(
     reply: MachineReply & { ok: true },
@@ -199,7 +218,8 @@ export class BatchRun implements PlannedJob {
   }
 
   /**
-   * Gives the caller an event's outcome. If it accepts that, the event's state and `local` become those of the next.
+   * Gives the caller an event's outcome. If it accepts that, the event's state and `local` become
+   * those of the next.
    * @param sized a request of the same job that has the state in its frame
    * @returns whether the event has succeeded
    */
@@ -210,7 +230,8 @@ export class BatchRun implements PlannedJob {
     const outcome = this.#outcome(reply, request)
     if (!this.#give(outcome) || !outcome.ok || !reply.ok) return false
     if (outcome.stored !== this.#state) {
-      // The reply's first message is the new state, if the machine has translated it (`reply.stored`). The next event or the cache may need it.
+      // The reply's first message is the new state, if the machine has translated it
+      // (`reply.stored`). The next event or the cache may need it.
       const isNeeded = this.#hasNext || this.#parts.translations.keeps(outcome.stored)
       const message = isNeeded ? reply.stored && messageAt(reply.frame!, 0) : undefined
       this.#message = message?.length === 0 ? undefined : message
@@ -254,7 +275,10 @@ export class BatchRun implements PlannedJob {
     return this.#next
   }
 
-  /** The request of the next event, with the state. @param bounds the lower limits, if the request is for an attempt */
+  /**
+   * The request of the next event, with the state.
+   * @param bounds the lower limits, if the request is for an attempt
+   */
   #first(bounds?: Bounds): EventRequest | Failed {
     const state = this.#state
     if (state !== undefined && state.length <= MAXIMAL_LIMITS.stateBytes)
@@ -266,7 +290,9 @@ export class BatchRun implements PlannedJob {
     }
   }
 
-  /** The requests of the events after the next, without a state, up to the first that is invalid. */
+  /**
+   * The requests of the events after the next, without a state, up to the first that is invalid.
+   */
   #following(first: EventRequest): EventRequest[] {
     const requests: EventRequest[] = []
     const end = Math.min(this.#batch.events.length, this.#index + this.#window)
@@ -280,7 +306,8 @@ export class BatchRun implements PlannedJob {
         requests.push(request)
         work += BATCH.stepsPerByte * (this.#message.length + request.frame.length)
       } catch (error) {
-        // An invalid event is reported later, when it is the next one. This call only rethrows unexpected errors.
+        // An invalid event is reported later, when it is the next one. This call only rethrows
+        // unexpected errors.
         rejected(error)
         break
       }

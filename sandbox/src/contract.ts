@@ -1,10 +1,13 @@
-// The sandbox's public types: the invocation that a caller passes in, and the outcome that it gets back.
+// The sandbox's public types: the invocation that a caller passes in, and the outcome that it gets
+// back.
 import type { Limits } from './limits.ts'
 import type { Decision, EventType, InvocationError, Usage } from './machine/outcome.ts'
 import type { Rows } from './rows.ts'
 import type { PlainObject, Value } from './values/value.ts'
 
-/** A Vivaldi network coordinate. Two nodes' coordinates predict the round-trip time between them. */
+/**
+ * A Vivaldi network coordinate. Two nodes' coordinates predict the round-trip time between them.
+ */
 export type Coordinates = {
   /** The position, in milliseconds. */
   readonly vector: readonly number[]
@@ -19,7 +22,9 @@ export interface Caller {
   readonly id: string
   /** The network address of the caller. */
   readonly address?: string
-  /** Not included in the handler's copy of the caller. The handler fetches coordinates on demand. */
+  /**
+   * Not included in the handler's copy of the caller. The handler fetches coordinates on demand.
+   */
   readonly coordinates?: Coordinates
   /** The value that the caller has passed with the request. */
   readonly payload?: Value
@@ -40,7 +45,10 @@ export interface SandboxEvent {
   readonly type: EventType
   /** Who has caused the event. */
   readonly caller?: Caller
-  /** For an update: the value that was put. For an upgrade: the state under the previous code. Otherwise the message, answer or value to validate. */
+  /**
+   * For an update: the value that was put. For an upgrade: the state under the previous code.
+   * Otherwise the message, answer or value to validate.
+   */
   readonly incoming?: Value
   /** For a merge: the concurrent versions. */
   readonly siblings?: Value
@@ -61,22 +69,26 @@ export interface Invocation {
   readonly name?: string | undefined
   /** The event whose handler runs. */
   readonly event: SandboxEvent
-  /** The object's replicated state. For `load`, `put` and `upgrade` it overrides the initial data in the code. */
+  /**
+   * The object's replicated state. For `load`, `put` and `upgrade` it overrides the initial data in
+   * the code.
+   */
   readonly state?: Value | undefined
   /** This replica's own state; default `{}`. */
   readonly local?: Value | undefined
   /** Makes the handler fail with LOCAL_WITHHELD as soon as it uses `local`. Default: false. */
   readonly withholdLocal?: boolean | undefined
   /**
-   * Opens the store behind `comet.rows`, which throws if this is absent. It is called when a run first uses rows. An invocation may run again from its
-   * start, so only the store that was opened last counts. That store has all writes when the outcome is `ok`.
+   * Opens the store behind `comet.rows`, which throws if this is absent. It is called when a run
+   * first uses rows. An invocation may run again from its start, so only the store that was opened
+   * last counts. That store has all writes when the outcome is `ok`.
    */
   readonly rows?: (() => Rows) | undefined
   /** Limits for this invocation, which override those of the sandbox. */
   readonly limits?: Partial<Limits> | undefined
   /**
-   * An operator has deployed the code. It gets the sandbox's `deployedLimits`, which `limits` can only lower. Default: false, for a
-   * stranger's code.
+   * An operator has deployed the code. It gets the sandbox's `deployedLimits`, which `limits` can
+   * only lower. Default: false, for a stranger's code.
    */
   readonly isDeployed?: boolean | undefined
   /** What comet.getASOKey returns. */
@@ -92,7 +104,10 @@ export interface Invocation {
         readonly coordinates?: Coordinates | undefined
       }
     | undefined
-  /** The key in the fair queue. Invocations with one key run in order; different keys are served round-robin. Default: the code's hash. */
+  /**
+   * The key in the fair queue. Invocations with one key run in order; different keys are served
+   * round-robin. Default: the code's hash.
+   */
   readonly fairness?: string
 }
 
@@ -151,7 +166,10 @@ export type Action =
       /** The options as the handler has given them. */
       readonly options?: Value
     }
-  /** `request` starts a workflow's `fetch`, with its body in pieces. `abort` cancels it, and its `options` are the context of that request. */
+  /**
+   * `request` starts a workflow's `fetch`, with its body in pieces. `abort` cancels it, and its
+   * `options` are the context of that request.
+   */
   | {
       /** `request` starts a workflow's `fetch`, and `abort` cancels it. */
       readonly type: 'request' | 'abort'
@@ -166,9 +184,14 @@ export type Action =
       readonly type: 'crdt'
       /** Their types, if the event has created or upgraded the state. */
       readonly declaration?: Value
-      /** With the declaration: why it is refused in new code, if a number or a collection in it has no type. */
+      /**
+       * With the declaration: why it is refused in new code, if a number or a collection in it has
+       * no type.
+       */
       readonly missingType?: string
-      /** The entries that any other event has written, as pairs of a container's path and its keys. */
+      /**
+       * The entries that any other event has written, as pairs of a container's path and its keys.
+       */
       readonly written?: Value
       /** In a merge: the author has written no onMerge. */
       readonly isDefault?: Value
@@ -183,7 +206,9 @@ export type Action =
       readonly data: Value
     }
 
-/** A call from a handler to its host: comet.get, comet.put, comet.delete, comet.lookup, or a read. */
+/**
+ * A call from a handler to its host: comet.get, comet.put, comet.delete, comet.lookup, or a read.
+ */
 export type Call =
   | {
       /** The number of the call, which its result has to repeat. */
@@ -231,8 +256,8 @@ export type Call =
       readonly payload?: Value
     }
   /**
-   * A method of the instance with this key, or a query function of the class with this name. The payload is `{ method, args }`, and each
-   * argument is `{ value }`, or `{}` if it is undefined.
+   * A method of the instance with this key, or a query function of the class with this name. The
+   * payload is `{ method, args }`, and each argument is `{ value }`, or `{}` if it is undefined.
    */
   | {
       /** The number of the call, which its result has to repeat. */
@@ -245,7 +270,10 @@ export type Call =
       readonly payload: Value
     }
 
-/** The result of a call: the value that resolves its promise, or the `code` and `message` of the Error that rejects it. */
+/**
+ * The result of a call: the value that resolves its promise, or the `code` and `message` of the
+ * Error that rejects it.
+ */
 export type CallResult =
   | {
       /** The `id` of the call. */
@@ -290,8 +318,9 @@ export interface Finished {
   /** What the handler has asked its host to do, in order. */
   readonly actions: readonly Action[]
   /**
-   * Whether the outcome, usage counts included, is independent of `time`, `seed` and coordinates, and can therefore be cached. True if the
-   * handler read neither the clock nor coordinates, drew no random number, used no rows and made no host call.
+   * Whether the outcome, usage counts included, is independent of `time`, `seed` and coordinates,
+   * and can therefore be cached. True if the handler read neither the clock nor coordinates, drew
+   * no random number, used no rows and made no host call.
    */
   readonly repeatable: boolean
   /** The handler has made a host call, and has read the clock before or after that. */
@@ -302,7 +331,10 @@ export interface Finished {
   readonly usage: Usage
 }
 
-/** The handler is suspended until its host calls return. Its effects so far are reported only when it finishes. */
+/**
+ * The handler is suspended until its host calls return. Its effects so far are reported only when
+ * it finishes.
+ */
 export interface Waiting {
   /** The handler has not failed. */
   readonly ok: true
@@ -343,9 +375,15 @@ export interface Failed {
 
 export type Outcome = Finished | Waiting | Failed
 
-/** The outcome of a handler that has finished in a batch. Unlike `Finished`, it has the state in CBOR. */
+/**
+ * The outcome of a handler that has finished in a batch. Unlike `Finished`, it has the state in
+ * CBOR.
+ */
 export interface Stored extends Omit<Finished, 'state'> {
-  /** The state after the event, in CBOR. If it has not changed, these are the very bytes that the event was given. */
+  /**
+   * The state after the event, in CBOR. If it has not changed, these are the very bytes that the
+   * event was given.
+   */
   readonly stored: Uint8Array
   /** A large reply in CBOR. Reading `reply` then decodes it. */
   readonly storedReply?: Uint8Array
@@ -356,42 +394,56 @@ export interface Stored extends Omit<Finished, 'state'> {
 export type StoredOutcome = Stored | Waiting | Failed
 
 /**
- * Events of one object, which run in turn. Each has a fresh heap and a meter of its own, and gets the state and `local` that the last
- * successful one left.
+ * Events of one object, which run in turn. Each has a fresh heap and a meter of its own, and gets
+ * the state and `local` that the last successful one left.
  *
- * At least the first event runs. The batch ends early after a fixed number of steps, and after an event that creates, replaces or deletes
- * the object. An event that awaits the host runs alone: it ends the batch, and is left out unless it is the first.
+ * At least the first event runs. The batch ends early after a fixed number of steps, and after an
+ * event that creates, replaces or deletes the object. An event that awaits the host runs alone: it
+ * ends the batch, and is left out unless it is the first.
  */
 export interface Batch extends Omit<Invocation, 'event' | 'state' | 'rows'> {
-  /** The state in CBOR, as nodes store it. Nobody may change these bytes, or those of an outcome. */
+  /**
+   * The state in CBOR, as nodes store it. Nobody may change these bytes, or those of an outcome.
+   */
   readonly state?: Uint8Array | undefined
   /**
-   * Lets deployed code keep its heap for `comet.cached`. Only the first event then runs. `name` identifies the object. `stamp` is the
-   * `cacheStamp` of the event that left the given state and rows; without it, the event begins with a fresh heap.
+   * Lets deployed code keep its heap for `comet.cached`. Only the first event then runs. `name`
+   * identifies the object. `stamp` is the `cacheStamp` of the event that left the given state and
+   * rows; without it, the event begins with a fresh heap.
    */
   readonly cache?:
     | {
         /** Identifies the object. */
         readonly name: string
-        /** The `cacheStamp` of the event that left the given state and rows. If it is undefined, the event begins with a fresh heap. */
+        /**
+         * The `cacheStamp` of the event that left the given state and rows. If it is undefined, the
+         * event begins with a fresh heap.
+         */
         readonly stamp: number | undefined
       }
     | undefined
   /**
-   * Lets deployed code without a cache wait and resume in the caller's thread while it is short. If it outgrows that, a worker repeats it
-   * with the same results, so its rows must not change meanwhile. The caller must not resume it again before the last resumption has been
-   * answered.
+   * Lets deployed code without a cache wait and resume in the caller's thread while it is short. If
+   * it outgrows that, a worker repeats it with the same results, so its rows must not change
+   * meanwhile. The caller must not resume it again before the last resumption has been answered.
    */
   readonly resumesInline?: boolean | undefined
   /**
-   * For a caller that only encodes the rows, actions and replies. Their large Maps and Sets may then have boxed numeric keys, such as
-   * `Object(5n)`, which no choice of keys makes slow to build.
+   * For a caller that only encodes the rows, actions and replies. Their large Maps and Sets may
+   * then have boxed numeric keys, such as `Object(5n)`, which no choice of keys makes slow to
+   * build.
    */
   readonly boxesKeys?: boolean | undefined
   /** For a caller that reads the replies itself, so that none is translated to CBOR first. */
   readonly readsReplies?: boolean | undefined
-  /** The rows of an event are opened only after the outcomes of all earlier events that wrote rows have been taken. */
+  /**
+   * The rows of an event are opened only after the outcomes of all earlier events that wrote rows
+   * have been taken.
+   */
   readonly events: readonly Pick<Invocation, 'event' | 'rows'>[]
-  /** Is given each outcome, in order. If it returns false, the event counts as failed: later ones see nothing of it. */
+  /**
+   * Is given each outcome, in order. If it returns false, the event counts as failed: later ones
+   * see nothing of it.
+   */
   take(outcome: StoredOutcome, index: number): boolean
 }

@@ -1,5 +1,6 @@
-// Tracks suspended handlers (chains) in the caller's thread. A handler is suspended while it awaits a host call such as comet.get. This
-// file knows each one's pending calls, and drops one that waits too long.
+// Tracks suspended handlers (chains) in the caller's thread. A handler is suspended while it awaits
+// a host call such as comet.get. This file knows each one's pending calls, and drops one that waits
+// too long.
 import type { Call } from './contract.ts'
 
 interface Open<T> {

@@ -1,7 +1,8 @@
-// Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
-// size limits. The counterpart of request.ts.
+// Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's
+// caller gets (contract.ts), and enforces the size limits. The counterpart of request.ts.
 //
-// The result's `frame` is one buffer of encoded arrays, called messages. Each but the third has its length in front, in 4 bytes (machine/frame.ts):
+// The result's `frame` is one buffer of encoded arrays, called messages. Each but the third has its
+// length in front, in 4 bytes (machine/frame.ts):
 //   [state] · [local, reply, actions, data of comet.answer] · [copy…]      The frame is undefined if no handler ran and nothing changed.
 import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/model'
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
@@ -37,7 +38,9 @@ type Asked = Invocation & Pick<Batch, 'boxesKeys'>
 
 type Done = MachineReply & { ok: true }
 
-/** Writes the last rows of a finished handler. Returns the failure, if the caller's `Rows` threw. */
+/**
+ * Writes the last rows of a finished handler. Returns the failure, if the caller's `Rows` threw.
+ */
 export function lastRows(reply: Done, { rows }: MachineRequest): Failed | undefined {
   const answer = reply.rows && rows?.(reply.rows)
   if (answer === undefined || !('fault' in answer)) return undefined
@@ -114,16 +117,23 @@ const NO_LOCAL = Object.freeze({})
 
 const NOT_SCALAR = Symbol('not scalar')
 
-/** The first bytes of the frame's second message (machine/frame.ts) if `local` is empty, and no value in the message has properties. */
+/**
+ * The first bytes of the frame's second message (machine/frame.ts) if `local` is empty, and no
+ * value in the message has properties.
+ */
 const WITHOUT_LOCAL = [VERSION, 0, TAG.array, 3, TAG.object, 0]
 
-/** A fast path: most handlers return only a short primitive, without `local` or actions. Reading that needs no `ValueReader`. */
+/**
+ * A fast path: most handlers return only a short primitive, without `local` or actions. Reading
+ * that needs no `ValueReader`.
+ */
 function scalarReplyIn(
   frame: Uint8Array,
   { stateBytes }: Limits
 ): Value | undefined | typeof NOT_SCALAR {
   const secondAt = endOfMessage(frame, 0)
-  // Ten times the bytes bound the reply's size, as in `within`. The frame must have no copies, and end with undefined for the actions.
+  // Ten times the bytes bound the reply's size, as in `within`. The frame must have no copies, and
+  // end with undefined for the actions.
   const isShort = 10 * (frame.length - secondAt) <= stateBytes
   if (!isShort || endOfMessage(frame, secondAt) !== frame.length || frame.at(-1) !== TAG.undefined)
     return NOT_SCALAR
@@ -153,7 +163,10 @@ function scalarAt(cursor: Cursor): Value | undefined | typeof NOT_SCALAR {
   }
 }
 
-/** Adds the items of the frame's second message, which must be read in order: `local`, the reply, the actions, and any data of `comet.answer`. */
+/**
+ * Adds the items of the frame's second message, which must be read in order: `local`, the reply,
+ * the actions, and any data of `comet.answer`.
+ */
 function withOutput(
   effects: Effects,
   frame: Uint8Array,
@@ -205,7 +218,8 @@ const ACTION_BYTES = 1_000_000
 const SMALL_MESSAGE_BYTES = 256
 
 /**
- * Reads the next item, which may take `limit` bytes, or as many as `granted` returns if that is more.
+ * Reads the next item, which may take `limit` bytes, or as many as `granted` returns if that is
+ * more.
  *
  * @throws ValueError, SizeError
  */
@@ -218,14 +232,18 @@ function within(
 ): Value | undefined {
   const allowed = () => Math.max(limit, Math.min(granted(invocation), MAXIMAL_LIMITS.stateBytes))
   const value = reader.next(name, limit, allowed)
-  // The real size is at most ten times the reader's estimate, so a small value need not be measured.
+  // The real size is at most ten times the reader's estimate, so a small value need not be
+  // measured.
   if (value === undefined || 10 * reader.spent <= limit) return value
   const used = encodedSize(value)
   if (used > limit && used > allowed()) throw new SizeError(name, used, allowed(), true)
   return value
 }
 
-/** The size of the state before the event. A state may stay that large, so that it can be shrunk step by step after a limit was lowered. */
+/**
+ * The size of the state before the event. A state may stay that large, so that it can be shrunk
+ * step by step after a limit was lowered.
+ */
 function formerSize({ event: { type, incoming, siblings }, state }: Invocation): number {
   if (type === 'put') return 0
   const versions = type === 'merge' && siblings !== undefined && isArray(siblings) ? siblings : []
@@ -241,12 +259,18 @@ function localSize({ local = {} }: Invocation): number {
   return encodedSize(local)
 }
 
-/** The size that a reply may have even above the limit. A get may return a full state with something around it, such as `{ items: this.items, count }`. */
+/**
+ * The size that a reply may have even above the limit. A get may return a full state with something
+ * around it, such as `{ items: this.items, count }`.
+ */
 function replySize({ event, state = null }: Invocation): number {
   return event.type === 'get' ? 2 * encodedSize(state) : 0
 }
 
-/** The copies that the machine took of the data of a handler's actions and calls, at the moment when the handler passed it (machine/journal.ts). */
+/**
+ * The copies that the machine took of the data of a handler's actions and calls, at the moment when
+ * the handler passed it (machine/journal.ts).
+ */
 class Copies {
   readonly warnings: string[] = []
   readonly #messages: Uint8Array[] = []
@@ -275,14 +299,18 @@ class Copies {
 
 const NO_COPIES = new Copies(NO_BYTES)
 
-/** An action as it leaves the heap: its data is in copies, an argument may be absent, and comet.replyAll() names several capabilities. */
+/**
+ * An action as it leaves the heap: its data is in copies, an argument may be absent, and
+ * comet.replyAll() names several capabilities.
+ */
 type RawAction =
   | Exclude<Action, { type: 'reply' | 'send' }>
   | (Omit<Action & { type: 'send' }, 'args'> & { args: readonly { value?: Value }[] })
   | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: string | readonly string[] })
 
 /**
- * Replaces the references to copies in the actions by their data, and translates the positions in log lines.
+ * Replaces the references to copies in the actions by their data, and translates the positions in
+ * log lines.
  * @param room the bytes that all the data may take @throws ValueError, SizeError
  */
 function withData(
@@ -329,7 +357,8 @@ function withData(
         return { ...action, ...optionsOf(action, `the webhook ${action.to}`) }
       case 'request':
       case 'abort': {
-        // machine/journal.ts limits the total size of an event's bodies, and the sandbox's caller limits each body.
+        // machine/journal.ts limits the total size of an event's bodies, and the sandbox's caller
+        // limits each body.
         const read = (reader: ValueReader) => reader.next('the body', MAXIMAL_LIMITS.stateBytes)
         const body =
           action.body &&
@@ -366,7 +395,10 @@ export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
 /** What a call may take besides its value: a key, and the ids of nodes. */
 const CALL_BYTES = 8_192
 
-/** A failed outcome, with the places of the code's source map, or else with the caller's file name in place of the default module name. */
+/**
+ * A failed outcome, with the places of the code's source map, or else with the caller's file name
+ * in place of the default module name.
+ */
 export function failure(
   { error: { logs = [], ...error }, usage }: MachineReply & { ok: false },
   invocation: Invocation
@@ -374,7 +406,10 @@ export function failure(
   return withLogs({ ok: false, error: placed(error, invocation), usage }, logs, invocation)
 }
 
-/** The failed outcome of a handler that has finished, but whose output cannot be decoded. @throws `error` itself as `rejected` does */
+/**
+ * The failed outcome of a handler that has finished, but whose output cannot be decoded.
+ * @throws `error` itself as `rejected` does
+ */
 export function undecodable(
   error: unknown,
   { decision, frame, usage }: Done,
@@ -431,13 +466,19 @@ function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): 
   }
 }
 
-/** Translates the positions in a log line by the source map, because a handler may log the stack of an error that it has caught. */
+/**
+ * Translates the positions in a log line by the source map, because a handler may log the stack of
+ * an error that it has caught.
+ */
 function translated(line: string, code: string): string {
   if (!line.includes(MODULE_NAME)) return line
   return SourceMap.of(code)?.translate(line).slice(0, MAX_TEXT).toWellFormed() ?? line
 }
 
-/** The outcome for a ValueError, a SizeError, or an error of the model's codec. @throws `error` itself if it is none of these */
+/**
+ * The outcome for a ValueError, a SizeError, or an error of the model's codec.
+ * @throws `error` itself if it is none of these
+ */
 export function rejected(error: unknown, usage = NO_USAGE, event?: EventType): Failed {
   const handler = event === undefined ? {} : { handler: handlerName(event) }
   const failed = (error: InvocationError): Failed => ({ ok: false, error, usage })

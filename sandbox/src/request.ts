@@ -1,8 +1,10 @@
-// Converts an invocation (contract.ts) into the encoded request that an interpreter runs (machine/outcome.ts): checks and encodes the
-// values, hashes the code, and turns the seed into a number.
+// Converts an invocation (contract.ts) into the encoded request that an interpreter runs
+// (machine/outcome.ts): checks and encodes the values, hashes the code, and turns the seed into a
+// number.
 //
-// The values travel in a frame: one buffer of messages, each an encoded array (machine/frame.ts). A resumption continues a suspended handler with the
-// results of its host calls. `without` and `wrapping` are explained at `Part` in values/encode.ts.
+// The values travel in a frame: one buffer of messages, each an encoded array (machine/frame.ts). A
+// resumption continues a suspended handler with the results of its host calls. `without` and
+// `wrapping` are explained at `Part` in values/encode.ts.
 
 import { createHash } from 'node:crypto'
 import { interned, type Mutable } from '@halley/model'
@@ -17,7 +19,10 @@ import { encode, encodeParts, type Messages, type Part } from './values/encode.t
 import { encodedSize } from './values/size.ts'
 import { isPlainObject, SizeError, ValueError } from './values/value.ts'
 
-/** The hashes of 1,024 sources are remembered. A large source counts once more for each 64 K characters, because it stays in memory. */
+/**
+ * The hashes of 1,024 sources are remembered. A large source counts once more for each 64 K
+ * characters, because it stays in memory.
+ */
 const HASHED = 1024
 const LARGE_CHARACTERS = 65_536
 
@@ -33,7 +38,10 @@ export class Hashes {
   }
 }
 
-/** The frame of a resumption. @throws ValueError, and SizeError when a result is larger than it may be */
+/**
+ * The frame of a resumption.
+ * @throws ValueError, and SizeError when a result is larger than it may be
+ */
 export function encodeResults(results: readonly CallResult[], { stateBytes }: Limits): Uint8Array {
   const maxBytes = 2 * stateBytes
   const ids = encodeParts([{ name: 'the ids', value: results.map(({ id }) => id), maxBytes }])
@@ -59,7 +67,10 @@ export function encodeResults(results: readonly CallResult[], { stateBytes }: Li
   return joinMessages(ids, bytes)
 }
 
-/** FNV-1a over the seed's characters, twice with different offsets. Not secret: it only has to differ between seeds. */
+/**
+ * FNV-1a over the seed's characters, twice with different offsets. Not secret: it only has to
+ * differ between seeds.
+ */
 function seedOf(seed: string): bigint {
   let low = 0x811c9dc5
   let high = 0x9747b28c
@@ -79,10 +90,11 @@ const HALVES = new DataView(new ArrayBuffer(8))
  * The request is mutable, because batch.ts sets `isStored` and `boxesKeys` afterwards.
  *
  * @param chain the id under which the handler is stored if it is suspended
- * @param attemptBytes if it runs in the caller's thread: the most that each part may take. Coordinates are then encoded only if the
- * handler asks for them
+ * @param attemptBytes if it runs in the caller's thread: the most that each part may take.
+ *   Coordinates are then encoded only if the handler asks for them
  * @param stateMessage `[state]`, if the state is encoded already
- * @throws ValueError, SizeError when a part is larger than it may be, and RangeError for an unknown event
+ * @throws ValueError, SizeError when a part is larger than it may be, and RangeError for an unknown
+ *   event
  */
 export function requestOf(
   invocation: Invocation,
@@ -99,7 +111,8 @@ export function requestOf(
   // What an object has stored may be above the current limit, which may have been lowered since.
   const storedBytes = attemptBytes ?? MAXIMAL_LIMITS.stateBytes
   const messages = encode(writeInvocation, { invocation, stateMessage, maxBytes, storedBytes })
-  // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
+  // A caller that is passed to the handler has been encoded by now, so reading it cannot run a
+  // getter.
   const place = ARGUMENTS[type].includes(CALLER) ? event.caller?.coordinates : undefined
   const coordinates = () => encodeCoordinates(place, node?.coordinates, seed, maxBytes)
   const isLazy =
@@ -124,12 +137,17 @@ export function requestOf(
 interface Input {
   readonly invocation: Invocation
   readonly stateMessage: Uint8Array | undefined
-  /** The size limit of a part of the input, and the higher one of a part that the object has stored. */
+  /**
+   * The size limit of a part of the input, and the higher one of a part that the object has stored.
+   */
   readonly maxBytes: number
   readonly storedBytes: number
 }
 
-/** Writes the first two messages of the request's frame: the object and the event. machine/frame.ts lists their items. */
+/**
+ * Writes the first two messages of the request's frame: the object and the event. machine/frame.ts
+ * lists their items.
+ */
 function writeInvocation(
   messages: Messages,
   { invocation, stateMessage, maxBytes, storedBytes }: Input

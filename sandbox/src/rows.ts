@@ -1,9 +1,10 @@
-// `comet.rows`: a sorted collection that the sandbox's caller keeps, and that handlers read without `await`.
+// `comet.rows`: a sorted collection that the sandbox's caller keeps, and that handlers read without
+// `await`.
 //
 //   handler ──► machine/rows.ts ──exchange──► [pool/row-channel.ts, from a worker] ──► the caller's `Rows`
 //
-// A read blocks the handler until the caller's thread has answered. Writes need no answer, so they travel with the next read, or with the
-// handler's reply.
+// A read blocks the handler until the caller's thread has answered. Writes need no answer, so they
+// travel with the next read, or with the handler's reply.
 import type { RowRange } from '@halley/model'
 import type { Value } from './values/value.ts'
 
@@ -27,7 +28,10 @@ export type RowResult<T = Value | undefined> =
       readonly message: string
     }
 
-/** The rows as one run of a handler sees them. Reads have to show the run's own writes. Keys and sizes have been checked (ROW_LIMITS). */
+/**
+ * The rows as one run of a handler sees them. Reads have to show the run's own writes. Keys and
+ * sizes have been checked (ROW_LIMITS).
+ */
 export interface Rows {
   /** The value of a row, which is undefined if there is no such row. */
   get(key: string): RowResult
@@ -37,7 +41,10 @@ export interface Rows {
   count(range: RowRange): RowResult<number>
   /** Without a value it deletes the row. */
   set(key: string, value: Value | undefined): void
-  /** A second collection, in which a compiled class keeps its room's connections. Writes to both count against the same limits. */
+  /**
+   * A second collection, in which a compiled class keeps its room's connections. Writes to both
+   * count against the same limits.
+   */
   readonly room?: Rows
 }
 
@@ -48,9 +55,15 @@ export type RowRead =
   | { readonly type: 'list'; readonly range: RowRange; readonly limit: number }
   | { readonly type: 'count'; readonly range: RowRange }
 
-/** One message from a handler to the caller's thread: the writes since the previous one, and optionally a read. */
+/**
+ * One message from a handler to the caller's thread: the writes since the previous one, and
+ * optionally a read.
+ */
 export interface RowExchange {
-  /** Whether this is the first exchange of a run. An invocation may run again from its start, in another thread, and then gets fresh `Rows`. */
+  /**
+   * Whether this is the first exchange of a run. An invocation may run again from its start, in
+   * another thread, and then gets fresh `Rows`.
+   */
   readonly isFirst: boolean
   readonly writes: readonly RowWrite[]
   readonly read?: RowRead & { readonly isOfRoom?: true }

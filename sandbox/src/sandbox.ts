@@ -1,8 +1,11 @@
-// The sandbox's entry point. It runs the handlers of objects under exact limits, in worker threads or in the caller's own thread. This file encodes
-// requests, tracks suspended handlers ("chains"), and decodes replies into outcomes.
+// The sandbox's entry point. It runs the handlers of objects under exact limits, in worker threads
+// or in the caller's own thread. This file encodes requests, tracks suspended handlers ("chains"),
+// and decodes replies into outcomes.
 //
-// A machine runs requests in QuickJS (machine/). The `executor` passes them to the machines of the workers. `attempts` has a machine in the caller's thread,
-// with lower limits. A chain with `inline` may resume there, and keeps the results of its calls, so that a worker can repeat it if it outgrows those limits.
+// A machine runs requests in QuickJS (machine/). The `executor` passes them to the machines of the
+// workers. `attempts` has a machine in the caller's thread, with lower limits. A chain with
+// `inline` may resume there, and keeps the results of its calls, so that a worker can repeat it if
+// it outgrows those limits.
 
 import { availableParallelism } from 'node:os'
 import { type OptionNames, unknownOption } from '@halley/model/spelling'
@@ -37,42 +40,52 @@ export interface SandboxOptions {
   /** The limits of invocations with `isDeployed`. Default: `limits`. */
   readonly deployedLimits?: Partial<Limits>
   /**
-   * Worker threads. With 0 handlers run in the caller's own thread, and block it: outcomes and counts are the same, but nothing queues, and
-   * `wallClockMs` does not count. For tests, and for trusted code. Default: one fewer than the cores, at least 1. Long runs of
-   * deployed code get further threads (pool/lanes.ts).
+   * Worker threads. With 0 handlers run in the caller's own thread, and block it: outcomes and
+   * counts are the same, but nothing queues, and `wallClockMs` does not count. For tests, and for
+   * trusted code. Default: one fewer than the cores, at least 1. Long runs of deployed code get
+   * further threads (pool/lanes.ts).
    */
   readonly workers?: number
-  /** Whether `attempt` runs short invocations in the caller's own thread. Worker threads are started when one is needed. Default: false. */
+  /**
+   * Whether `attempt` runs short invocations in the caller's own thread. Worker threads are started
+   * when one is needed. Default: false.
+   */
   readonly attempts?: boolean
-  /** With `attempts`: called when no worker thread starts or answers any more, and again when one does, or the sandbox is closed. */
+  /**
+   * With `attempts`: called when no worker thread starts or answers any more, and again when one
+   * does, or the sandbox is closed.
+   */
   readonly onStalled?: (isStalled: boolean) => void
 }
 
 export interface Sandbox {
   /**
-   * Runs one event of one object. If the handler awaits a host call, the outcome names a chain: a suspended handler to pass to `resume`.
-   * Never rejects because of the object's code or values.
+   * Runs one event of one object. If the handler awaits a host call, the outcome names a chain: a
+   * suspended handler to pass to `resume`. Never rejects because of the object's code or values.
    *
    * @throws RangeError for invalid limits or events
    */
   invoke(invocation: Invocation): Promise<Outcome>
   /**
-   * Runs a short event synchronously in the caller's thread (ATTEMPT, in limits.ts), with the same outcome and counts as `invoke`. Returns
-   * undefined if the event is not short, if its code recently was not, or if attempts are off. Nothing has happened then, and the caller
-   * must use `invoke`.
+   * Runs a short event synchronously in the caller's thread (ATTEMPT, in limits.ts), with the same
+   * outcome and counts as `invoke`. Returns undefined if the event is not short, if its code
+   * recently was not, or if attempts are off. Nothing has happened then, and the caller must use
+   * `invoke`.
    *
    * @throws RangeError for invalid limits or events
    */
   attempt(invocation: Invocation): Outcome | undefined
   /**
-   * Runs several events of one object, or a single one, on a state in CBOR. Returns undefined if that was done synchronously.
+   * Runs several events of one object, or a single one, on a state in CBOR. Returns undefined if
+   * that was done synchronously.
    *
    * @throws RangeError for invalid limits or events
    */
   run(batch: Batch): undefined | Promise<void>
   /**
-   * Resumes a suspended handler with the results of some or all of its pending calls. It runs as far as these allow. Fails with CHAIN_LOST
-   * if the chain failed, was dropped, expired, was lost with its worker, or never existed.
+   * Resumes a suspended handler with the results of some or all of its pending calls. It runs as
+   * far as these allow. Fails with CHAIN_LOST if the chain failed, was dropped, expired, was lost
+   * with its worker, or never existed.
    *
    * @throws RangeError for results that the chain does not wait for, or that are not values
    */
@@ -93,7 +106,8 @@ const OPTION_NAMES: OptionNames<SandboxOptions> = {
 
 /**
  * Creates a sandbox, which runs handlers under exact limits.
- * @throws RewriteError when the installed interpreter is not the pinned one; RangeError for invalid limits
+ * @throws RewriteError when the installed interpreter is not the pinned one; RangeError for invalid
+ *   limits
  */
 export async function createSandbox(options: SandboxOptions = {}): Promise<Sandbox> {
   const fault = unknownOption('createSandbox', options, OPTION_NAMES)
@@ -125,7 +139,10 @@ function probeRequest(): MachineRequest {
   )
 }
 
-/** The last id of a chain. All sandboxes of a thread share it, so that the chain of a closed sandbox is not mistaken for one of its successor. */
+/**
+ * The last id of a chain. All sandboxes of a thread share it, so that the chain of a closed sandbox
+ * is not mistaken for one of its successor.
+ */
 let lastChain = 0
 
 class MeteredSandbox implements Sandbox, BatchParts {
@@ -206,8 +223,8 @@ class MeteredSandbox implements Sandbox, BatchParts {
     })
   }
 
-  // Replays a handler that has outgrown the caller's thread. A run depends only on its request and its calls' results, so the worker reaches the same
-  // point.
+  // Replays a handler that has outgrown the caller's thread. A run depends only on its request and
+  // its calls' results, so the worker reaches the same point.
   #repeatOnWorker(begun: SuspendedHandler, answer: (reply: MachineReply) => void): void {
     const { request, fairness, inline } = begun
     const next = (reply: MachineReply, workerId?: WorkerId): void => {
@@ -265,7 +282,8 @@ class MeteredSandbox implements Sandbox, BatchParts {
     else this.executor.run(drop, fairness, () => undefined, workerId)
   }
 
-  // Converts a reply into an outcome. Most handlers finish without being suspended, and are never registered as open chains.
+  // Converts a reply into an outcome. Most handlers finish without being suspended, and are never
+  // registered as open chains.
   #outcome(reply: MachineReply, begun: SuspendedHandler): Outcome {
     if (reply.ok && reply.decision === 'wait') return this.suspend(reply, begun)
     this.#chains.end(String(begun.request.chain))

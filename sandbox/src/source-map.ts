@@ -1,4 +1,5 @@
-// Translates positions in an object's bundled code into positions in its author's files, by the inline source map in the code's last line.
+// Translates positions in an object's bundled code into positions in its author's files, by the
+// inline source map in the code's last line.
 //
 // The map is untrusted, like the code. One that is malformed is ignored.
 import { decode } from '@jridgewell/sourcemap-codec'
@@ -30,7 +31,10 @@ export class SourceMap {
     maxSize: 9_000_000
   })
   readonly #sources: readonly unknown[]
-  /** Line, column, source, its line and its column, for each segment in order. Arrays of their own would take ten times the memory. */
+  /**
+   * Line, column, source, its line and its column, for each segment in order. Arrays of their own
+   * would take ten times the memory.
+   */
   readonly #segments: Int32Array
 
   private constructor(sources: readonly unknown[], mappings: string) {
@@ -77,7 +81,10 @@ export class SourceMap {
     return this.#find(line, column)?.file
   }
 
-  /** The first place in the author's files that a stack mentions. A workflow's stacks are already translated (machine/turns.ts). */
+  /**
+   * The first place in the author's files that a stack mentions. A workflow's stacks are already
+   * translated (machine/turns.ts).
+   */
   firstIn(stack: string): Origin | undefined {
     const [, file = '', ownLine, ownColumn] = FRAME.exec(stack) ?? []
     if (ownLine !== undefined && this.#sources.includes(file))
@@ -128,7 +135,10 @@ export class SourceMap {
   }
 }
 
-/** The place in the author's files that a place in a bundle comes from, if its inline source map names one. */
+/**
+ * The place in the author's files that a place in a bundle comes from, if its inline source map
+ * names one.
+ */
 export function originOf(code: string, line: number, column: number): Origin | undefined {
   return SourceMap.of(code)?.origin(line, column)
 }

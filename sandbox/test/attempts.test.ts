@@ -1,5 +1,5 @@
-// Attempts: short invocations run in the caller's thread, with the outcome and the counts that a worker gives; all others leave
-// nothing behind and hold the thread for a bounded number of steps.
+// Attempts: short invocations run in the caller's thread, with the outcome and the counts that a
+// worker gives; all others leave nothing behind and hold the thread for a bounded number of steps.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { createSandbox, type Invocation, type Sandbox } from '../src/index.ts'
@@ -162,7 +162,10 @@ describe('attempts: attacks', async () => {
     })
 })
 
-/** Loading, reading the object and the event, the handler, writing the outcome, telling why it threw. */
+/**
+ * Loading, reading the object and the event, the handler, writing the outcome, telling why it
+ * threw.
+ */
 const MOST_STEPS = ATTEMPT.limits.loadSteps + 5 * ATTEMPT.limits.steps
 
 describe('attempts: codes that take too much', () => {
@@ -212,5 +215,8 @@ describe('attempts: codes that take too much', () => {
   })
 })
 
-/** Of an attempt of an endless loop that has to be loaded: all its steps count but the free ones, and those of reading nothing. */
+/**
+ * Of an attempt of an endless loop that has to be loaded: all its steps count but the free ones,
+ * and those of reading nothing.
+ */
 const COSTLY = ATTEMPT.limits.loadSteps + ATTEMPT.limits.steps - ATTEMPT.freeSteps

@@ -1,4 +1,5 @@
-// Heaps that objects keep for `comet.cached`, on real workers: what each stamp finds, and that neither a heap nor all of them grow without end.
+// Heaps that objects keep for `comet.cached`, on real workers: what each stamp finds, and that
+// neither a heap nor all of them grow without end.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createPrng, decodeValue, encodeValue } from '@halley/model'
@@ -136,7 +137,8 @@ test('other code, a dropped value and a handler that waits begin with a fresh he
 test('events leave nothing behind in a kept heap', async () => {
   const object = objectNamed('e')
   await object.call('adds', 'x'.repeat(20_000))
-  // Together they take many times what the heap may hold, and more actions and lines than one event may have.
+  // Together they take many times what the heap may hold, and more actions and lines than one event
+  // may have.
   for (let round = 0; round < 300; round++) {
     const outcome = await object.call('litters', 'y'.repeat(20_000))
     assert.equal(replyOf(outcome).isLoaded, false)
@@ -158,7 +160,8 @@ test('a cache that grows without end fails the call that takes it beyond the lim
 
 test('a job that its worker hands back keeps its heap', async () => {
   const objects = ['g', 'h', 'i', 'j', 'k', 'l'].map(objectNamed)
-  // Quick calls lower the estimate, so that the next ones are dispatched together, behind one that takes far longer.
+  // Quick calls lower the estimate, so that the next ones are dispatched together, behind one that
+  // takes far longer.
   for (let round = 0; round < 10; round++)
     for (const object of objects) await object.call('adds', round)
   const outcomes = await Promise.all(

@@ -1,4 +1,5 @@
-// Tests dates, maps and sets on their way through the interpreter's heap, where the host reads what the interpreter cannot serialise.
+// Tests dates, maps and sets on their way through the interpreter's heap, where the host reads what
+// the interpreter cannot serialise.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox, type Value } from '../src/index.ts'

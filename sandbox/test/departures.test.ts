@@ -1,5 +1,6 @@
-// The deliberate differences between the sandbox and the unmodified interpreter. Each is listed with its reason, and tested for what the
-// sandbox promises instead. Everything else is in faithfulness.test.ts.
+// The deliberate differences between the sandbox and the unmodified interpreter. Each is listed
+// with its reason, and tested for what the sandbox promises instead. Everything else is in
+// faithfulness.test.ts.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox, type SandboxEvent } from '../src/index.ts'
@@ -28,7 +29,8 @@ async function shipped(body: string): Promise<unknown> {
   return 'answered' in answer ? answer.answered : answer
 }
 
-// Everything reachable from the global object, a line for each property: where, how it is declared, what it is.
+// Everything reachable from the global object, a line for each property: where, how it is declared,
+// what it is.
 const SHAPE = `
   const seen = new Set([globalThis]), lines = []
   const queue = [['', globalThis]]

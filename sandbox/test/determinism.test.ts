@@ -1,5 +1,6 @@
-// The same invocation has the same outcome and the same usage: in any worker and in the caller's own thread, in any process, whatever ran
-// before. Attacks are compared in the same way by attacks/attacks.test.ts.
+// The same invocation has the same outcome and the same usage: in any worker and in the caller's
+// own thread, in any process, whatever ran before. Attacks are compared in the same way by
+// attacks/attacks.test.ts.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
@@ -24,10 +25,14 @@ async function outcomes(sandbox: Sandbox, invocations: readonly Invocation[]): P
   )
 }
 
-/** The clock is a backstop and may differ; on a machine that is busy with other work it must not be what ends a handler. */
+/**
+ * The clock is a backstop and may differ; on a machine that is busy with other work it must not be
+ * what ends a handler.
+ */
 const PATIENT_MS = 60_000
 
-// Started by itself, this file prints what it computes, from the last to the first; the test compares that with its own.
+// Started by itself, this file prints what it computes, from the last to the first; the test
+// compares that with its own.
 if (process.argv.includes('--print')) {
   const sandbox = await createSandbox({ workers: 0 })
   process.stdout.write(JSON.stringify(await outcomes(sandbox, INVOCATIONS.toReversed())))

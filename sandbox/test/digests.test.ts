@@ -65,7 +65,8 @@ test('verify: a point of small order gets the verdict of RFC 8032, whatever the 
       Buffer.from(`58${'66'.repeat(31)}01${'00'.repeat(31)}`, 'hex').toString('base64url'),
       true
     ],
-    // This key has the order 8. The hash of the first text is a multiple of 8, and that of the second only of 4.
+    // This key has the order 8. The hash of the first text is a multiple of 8, and that of the
+    // second only of 4.
     [ofOrder8, '1', `AQ${'A'.repeat(84)}`, true],
     [ofOrder8, '6', `AQ${'A'.repeat(84)}`, false],
     [neutral, 'any', signer.sign('any'), false],

@@ -1,4 +1,5 @@
-// `DOMException`, and the classes of the errors that the web globals throw. Node.js is the reference.
+// `DOMException`, and the classes of the errors that the web globals throw. Node.js is the
+// reference.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import { RULES, withRules } from '@halley/model'

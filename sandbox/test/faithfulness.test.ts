@@ -1,5 +1,6 @@
-// Metering changes nothing but the meters: programs answer exactly what the interpreter answers as it was shipped, and a
-// second sandbox, which runs them in the opposite order, counts exactly what the first counted.
+// Metering changes nothing but the meters: programs answer exactly what the interpreter answers as
+// it was shipped, and a second sandbox, which runs them in the opposite order, counts exactly what
+// the first counted.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { runInThisContext } from 'node:vm'

@@ -1,4 +1,5 @@
-// An object whose state comes from a cached image has the same outcome and usage as one whose state is decoded.
+// An object whose state comes from a cached image has the same outcome and usage as one whose state
+// is decoded.
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import * as fc from 'fast-check'

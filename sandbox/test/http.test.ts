@@ -1,4 +1,5 @@
-// The globals of HTTP and of streams. Node.js is the reference: each body must give the same in both, or throw the same kind of error.
+// The globals of HTTP and of streams. Node.js is the reference: each body must give the same in
+// both, or throw the same kind of error.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import { RULES, withRules } from '@halley/model'

@@ -1,4 +1,5 @@
-// A job of several events in the short lane (../src/pool/lanes.ts) leaves no suspended handler that its caller does not know of.
+// A job of several events in the short lane (../src/pool/lanes.ts) leaves no suspended handler that
+// its caller does not know of.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'
@@ -17,7 +18,10 @@ const CODE = object(
   "while (Date.now() === 1); if (Date.now() === 2) await comet.get('other')"
 )
 
-/** Runs the batch's first job, in which the event with the time 1 exceeds its limits, and the next one awaits its host. */
+/**
+ * Runs the batch's first job, in which the event with the time 1 exceeds its limits, and the next
+ * one awaits its host.
+ */
 async function firstJob(isShort: boolean): Promise<{ replies: string[]; isHolding: boolean }> {
   const machine = new Machine(await meteredInterpreter(), 1e6)
   let reply: MachineReply | undefined

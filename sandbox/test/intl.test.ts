@@ -1,4 +1,5 @@
-// Intl and the methods that follow a locale. Node.js is the reference, with en-US and UTC where an expression names nothing else.
+// Intl and the methods that follow a locale. Node.js is the reference, with en-US and UTC where an
+// expression names nothing else.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import { createSandbox } from '../src/index.ts'

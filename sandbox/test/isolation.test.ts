@@ -1,4 +1,5 @@
-// After any attack, restoring an image makes the whole linear memory and all globals what they were.
+// After any attack, restoring an image makes the whole linear memory and all globals what they
+// were.
 
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
@@ -36,7 +37,10 @@ before(async () => {
   images = new Images(instance)
 })
 
-/** Not all that a handler may use: attacks.test.ts looks at the memory after those that use up everything. */
+/**
+ * Not all that a handler may use: attacks.test.ts looks at the memory after those that use up
+ * everything.
+ */
 const budget = { ...DEFAULT_LIMITS, steps: 200_000, names: HANDLER_NAMES }
 
 // Runs a code's onGet, as the machine does, up to whatever stops it.

@@ -1,4 +1,5 @@
-// Every state that was accepted can be loaded, returned, changed, merged and upgraded, also in the shapes that take the most heap.
+// Every state that was accepted can be loaded, returned, changed, merged and upgraded, also in the
+// shapes that take the most heap.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox, type Invocation, type Value } from '../src/index.ts'
@@ -96,7 +97,8 @@ test('the limits of a handler with a large state are exact, and the same whether
   const { instructions, memory, extra = 0 } = runs[0]!.usage
   assert.ok(instructions < 10 && memory < 1_000 && extra > 0)
 
-  // The heap that an input takes depends a little on the code: the interpreter's tables may grow while either is read.
+  // The heap that an input takes depends a little on the code: the interpreter's tables may grow
+  // while either is read.
   const { usage } = await get(sandbox, 'new ArrayBuffer(1000000)', { state })
   const allowed = memoryBytes + (usage.extra ?? 0)
   assert.ok((await get(sandbox, `new ArrayBuffer(${allowed - 1_000})`, { state })).ok)

@@ -1,5 +1,5 @@
-// Long runs of deployed code have workers of their own, and give the same outcomes as anywhere else. The tests compare the order in which
-// runs end, not their times.
+// Long runs of deployed code have workers of their own, and give the same outcomes as anywhere
+// else. The tests compare the order in which runs end, not their times.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { encodeValue } from '@halley/model'

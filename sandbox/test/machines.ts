@@ -1,5 +1,5 @@
-// Machines of this thread, for tests that look behind the sandbox: requests as the sandbox makes them, replies without the
-// one figure that is not reproducible.
+// Machines of this thread, for tests that look behind the sandbox: requests as the sandbox makes
+// them, replies without the one figure that is not reproducible.
 
 import type { EventType, Limits, Value } from '../src/index.ts'
 import { DEFAULT_LIMITS } from '../src/limits.ts'

@@ -1,4 +1,5 @@
-// Changes that a handler makes through a module variable are stored or refused, never lost silently. Locales are honoured or refused.
+// Changes that a handler makes through a module variable are stored or refused, never lost
+// silently. Locales are honoured or refused.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox, type Value } from '../src/index.ts'

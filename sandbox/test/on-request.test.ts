@@ -1,4 +1,5 @@
-// Tests what handlers get only on demand: coordinates, and `local`, which an invocation may withhold.
+// Tests what handlers get only on demand: coordinates, and `local`, which an invocation may
+// withhold.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox } from '../src/index.ts'

@@ -1,4 +1,5 @@
-// A sandbox in the caller's own thread. determinism.test.ts checks that its outcomes and counts equal a worker's.
+// A sandbox in the caller's own thread. determinism.test.ts checks that its outcomes and counts
+// equal a worker's.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { createSandbox } from '../src/index.ts'

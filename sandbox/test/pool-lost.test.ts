@@ -1,4 +1,5 @@
-// Workers that die: whatever becomes of them, every invocation is answered, and only what was running fails.
+// Workers that die: whatever becomes of them, every invocation is answered, and only what was
+// running fails.
 import assert from 'node:assert/strict'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
 import { afterEach, beforeEach, type TestContext, test } from 'node:test'

@@ -1,8 +1,12 @@
-// A printer that runs inside the interpreter, as text: it turns any value into one canonical line, so that two engines can be compared by
-// what they print. It tells -0 from 0, undefined from a hole, and own accessors from values, and it keeps what it needs, so that a program
-// which tampers with built-ins is printed correctly anyway.
+// A printer that runs inside the interpreter, as text: it turns any value into one canonical line,
+// so that two engines can be compared by what they print. It tells -0 from 0, undefined from a
+// hole, and own accessors from values, and it keeps what it needs, so that a program which tampers
+// with built-ins is printed correctly anyway.
 
-/** Source of an expression: (value) → text. Own enumerable properties in their order, symbols included; cycles as `^`. */
+/**
+ * Source of an expression: (value) → text. Own enumerable properties in their order, symbols
+ * included; cycles as `^`.
+ */
 export const PRINTER = `(() => {
   const { getPrototypeOf, getOwnPropertyDescriptor, is } = Object
   const { ownKeys, apply, has } = Reflect

@@ -1,4 +1,5 @@
-// Tests which outcomes are repeatable, meaning independent of time and seed. The host's observations decide that, never the handler.
+// Tests which outcomes are repeatable, meaning independent of time and seed. The host's
+// observations decide that, never the handler.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { createSandbox, type Invocation, type Sandbox } from '../src/index.ts'
@@ -22,7 +23,10 @@ async function isRepeatable(sandbox: Sandbox, asked: Invocation): Promise<boolea
   return outcome.repeatable
 }
 
-/** Every way to something that is not in the input: each with what stands before the object, if anything. */
+/**
+ * Every way to something that is not in the input: each with what stands before the object, if
+ * anything.
+ */
 const LOOKING: Readonly<Record<string, readonly [body: string, head?: string]>> = {
   'Date.now()': ['return Date.now()'],
   'new Date()': ['return new Date().getTime()'],

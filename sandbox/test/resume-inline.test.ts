@@ -1,4 +1,5 @@
-// Deployed code that waits and resumes in the caller's thread, and moves to a worker when it outgrows that.
+// Deployed code that waits and resumes in the caller's thread, and moves to a worker when it
+// outgrows that.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { encodeValue } from '@halley/model'

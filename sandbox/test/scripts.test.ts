@@ -1,4 +1,5 @@
-// The linker of guest code works on text, so esbuild, which parses it, checks that each script keeps its meaning.
+// The linker of guest code works on text, so esbuild, which parses it, checks that each script
+// keeps its meaning.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { join } from 'node:path'

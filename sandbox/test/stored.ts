@@ -1,10 +1,12 @@
-// Holds the one-pass translation of states against the general codecs: a batch has to come to the same as single invocations on values.
+// Holds the one-pass translation of states against the general codecs: a batch has to come to the
+// same as single invocations on values.
 import { decodeValue, encodeValue, ModelError, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Sandbox, StoredOutcome } from '../src/index.ts'
 import { comparable } from './support.ts'
 
 /**
- * Runs the invocation twice in a batch, the second time on the state that the first has left, and describes the differences.
+ * Runs the invocation twice in a batch, the second time on the state that the first has left, and
+ * describes the differences.
  *
  * @param reference runs the single invocations
  */

@@ -1,4 +1,5 @@
-// The standard streams: what they do beyond those of the first rules (http.test.ts has what both do), who gets them, and what they cost.
+// The standard streams: what they do beyond those of the first rules (http.test.ts has what both
+// do), who gets them, and what they cost.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import { RULES, withRules } from '@halley/model'
@@ -21,7 +22,10 @@ const HELPERS = `
 
 const ASKS = '// halley globals: events encoding url streams blob http\n'
 
-/** A function that runs one of the bodies. They share a program, because loading the streams takes longer than any of them. */
+/**
+ * A function that runs one of the bodies. They share a program, because loading the streams takes
+ * longer than any of them.
+ */
 function programOf(bodies: readonly string[], rules: number) {
   const all = bodies.map((body) => `async () => { ${body} }`)
   const code = withRules(
@@ -120,7 +124,8 @@ const TICKS = `
   for (; tick < 100; tick++) await 0
   return seen.join(' ')`
 
-// A journal replays only if every race has the same winner. If this fails for a new version of the library, that needs new rules.
+// A journal replays only if every race has the same winner. If this fails for a new version of the
+// library, that needs new rules.
 it('the order of their promises never changes', async () => {
   const orderUnder = async (rules: number) => {
     const outcome = await programOf([TICKS], rules)(TICKS, { memoryBytes: 1e6 })

@@ -1,4 +1,5 @@
-// What the tests of the sandbox share: one way to ask, and outcomes without the one figure that is not reproducible.
+// What the tests of the sandbox share: one way to ask, and outcomes without the one figure that is
+// not reproducible.
 import {
   createSandbox,
   type Invocation,

@@ -125,7 +125,10 @@ describe('the choice of the thread', () => {
       () => clock.ms,
       () => clock.cpuMicros
     )
-    /** Asks for jobs of these objects in turn, while the thread gets this much of a core. Returns the share of the last that workers get. */
+    /**
+     * Asks for jobs of these objects in turn, while the thread gets this much of a core. Returns
+     * the share of the last that workers get.
+     */
     const busy = (core: number, objects: string, events: number, duration = 1_000): number => {
       const choices = Array.from({ length: duration }, (_, ms) => {
         clock.ms++

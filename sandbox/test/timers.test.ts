@@ -1,4 +1,5 @@
-// comet.setTimer and comet.clearTimer: what a handler may ask for, and how it is told that it may not.
+// comet.setTimer and comet.clearTimer: what a handler may ask for, and how it is told that it may
+// not.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox } from '../src/index.ts'

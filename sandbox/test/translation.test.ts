@@ -115,7 +115,8 @@ describe('the translators', () => {
         const read = fromCbor(cbor)
         if (read !== undefined)
           assert.equal(hex(read), hex(messageOf(decodeValue(cbor))), `seed ${seed}`)
-        // QuickJS never writes a key twice in one object or collection, so `toCbor` does not look for that.
+        // QuickJS never writes a key twice in one object or collection, so `toCbor` does not look
+        // for that.
         const written = toCbor(message, MAX_BYTES)?.cbor
         if (written === undefined || fromCbor(written) === undefined) continue
         assert.equal(hex(written), hex(cborOf(new ValueReader(message).next('it'))), `seed ${seed}`)

@@ -63,7 +63,8 @@ it('base64 is decoded as in Node.js', async () => {
   )
   await compare('(_, text, options) => Uint8Array.fromBase64(text, options).join()', inputs)
   await compare('(into, text, options) => into.setFromBase64(text, options)', inputs)
-  // Node.js departs from the standard if a target is too small for an invalid text (see the next test).
+  // Node.js departs from the standard if a target is too small for an invalid text (see the next
+  // test).
   const valid = fc
     .uint8Array({ maxLength: 12 })
     .map((bytes) => bytes.toBase64({ omitPadding: bytes[0]! > 127 }))

@@ -1,4 +1,5 @@
-// The interpreter as its package ships it, without meters: what it answers is what the sandbox must answer.
+// The interpreter as its package ships it, without meters: what it answers is what the sandbox must
+// answer.
 import {
   newQuickJSWASMModule,
   type QuickJSContext,
@@ -26,8 +27,8 @@ export async function runUnmetered(
 // A context is not taken apart after its program: the whole interpreter is dropped after this many.
 const CONTEXTS = 50
 
-// Bytes of stack at which the shipped build throws its own error. Without it, recursion ends at the host's stack, and the
-// host's error goes right through the interpreter.
+// Bytes of stack at which the shipped build throws its own error. Without it, recursion ends at the
+// host's stack, and the host's error goes right through the interpreter.
 const STACK_BYTES = 150_000
 
 let current: Promise<QuickJSWASMModule> | undefined

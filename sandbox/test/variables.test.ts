@@ -1,4 +1,5 @@
-// An event fails if it changes a static field or a module's variable, or would store an instance without its private fields.
+// An event fails if it changes a static field or a module's variable, or would store an instance
+// without its private fields.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox, type Invocation } from '../src/index.ts'

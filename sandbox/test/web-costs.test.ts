@@ -1,4 +1,5 @@
-// The work that a visitor's bytes cause in the web globals grows with their length, whatever they are. Instructions and steps are exact.
+// The work that a visitor's bytes cause in the web globals grows with their length, whatever they
+// are. Instructions and steps are exact.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,4 +1,5 @@
-// Enforces the architecture rules on every source file and document. rules.test.ts tests the rules themselves.
+// Enforces the architecture rules on every source file and document. rules.test.ts tests the rules
+// themselves.
 import assert from 'node:assert/strict'
 import { basename } from 'node:path'
 import { describe, it } from 'node:test'

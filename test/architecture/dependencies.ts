@@ -1,5 +1,5 @@
-// Checks the dependencies of all packages. Each has a line in DEPENDENCIES.md that says why it is needed. A package declares what it
-// imports, and imports what it declares.
+// Checks the dependencies of all packages. Each has a line in DEPENDENCIES.md that says why it is
+// needed. A package declares what it imports, and imports what it declares.
 import { type Complaint, PACKAGES, type Source } from './packages.ts'
 
 export const LIST = 'DEPENDENCIES.md'
@@ -27,7 +27,9 @@ function isOurs(name: string): boolean {
   return name === 'halley-dht' || PACKAGES.some((one) => one.name === name)
 }
 
-/** Each external dependency has a line `- `name`: reason`, and each such line names a dependency. */
+/**
+ * Each external dependency has a line `- `name`: reason`, and each such line names a dependency.
+ */
 export function checkReasons(manifests: readonly Manifest[], list: string): Complaint[] {
   const reasons = new Map<string, number>()
   const complaints: Complaint[] = []
@@ -95,7 +97,9 @@ export function checkDeclared(
   })
 }
 
-/** `@scope/name` or `name` of a specifier; `undefined` for relative imports and Node's own modules. */
+/**
+ * `@scope/name` or `name` of a specifier; `undefined` for relative imports and Node's own modules.
+ */
 function packageOf(specifier: string): string | undefined {
   if (specifier.startsWith('.') || specifier.startsWith('node:')) return undefined
   return specifier

@@ -1,5 +1,5 @@
-// Checks the documents: every path between backticks exists, and every link leads to an existing file and heading. Also checks the
-// files that comments name.
+// Checks the documents: every path between backticks exists, and every link leads to an existing
+// file and heading. Also checks the files that comments name.
 import { type Complaint, resolve } from './packages.ts'
 
 const PATH = /^(?:packages|sandbox|test|examples|benchmarks|docs)\/[\w@./-]+$/
@@ -25,13 +25,16 @@ export function checkPaths(
 }
 
 export const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
-/** A source file or a page. A name after a placeholder or a wildcard, as in `NAME.aso.ts` or `*.test.ts`, is not one. */
+/**
+ * A source file or a page. A name after a placeholder or a wildcard, as in `NAME.aso.ts` or
+ * `*.test.ts`, is not one.
+ */
 const FILE =
   /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
 
 /**
- * Comments abbreviate paths: `objects/chains.ts` stands for packages/dht/objects/src/chains.ts. So a name counts as existing if some file has that
- * name, and has the named folders in its path.
+ * Comments abbreviate paths: `objects/chains.ts` stands for packages/dht/objects/src/chains.ts. So
+ * a name counts as existing if some file has that name, and has the named folders in its path.
  *
  * @param files all paths from the root of the repository
  */
@@ -57,7 +60,10 @@ export function checkComments(path: string, text: string, files: readonly string
   )
 }
 
-/** @param read returns the text of a file by its path from the root of the repository, or undefined if there is none */
+/**
+ * @param read returns the text of a file by its path from the root of the repository, or undefined
+ *   if there is none
+ */
 export function checkLinks(
   path: string,
   text: string,

@@ -1,5 +1,5 @@
-// Checks that comments and pages describe today's product. Only the code that opens old data, its tests, and the
-// pages on upgrading may name an earlier release.
+// Checks that comments and pages describe today's product. Only the code that opens old data, its
+// tests, and the pages on upgrading may name an earlier release.
 import { COMMENT } from './documents.ts'
 import type { Complaint } from './packages.ts'
 

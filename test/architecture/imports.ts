@@ -1,5 +1,6 @@
-// Finds the imports and exports of a source in its tokens. Imports are `import`, `export … from`, `import()`, `import('…')` in types, and
-// the arguments of `require`, `require.resolve` and `import.meta.resolve`.
+// Finds the imports and exports of a source in its tokens. Imports are `import`, `export … from`,
+// `import()`, `import('…')` in types, and the arguments of `require`, `require.resolve` and
+// `import.meta.resolve`.
 import type { Token } from './tokens.ts'
 
 export interface Import {
@@ -81,7 +82,10 @@ function clauseAt(tokens: readonly Token[], at: number): Import[] {
   return []
 }
 
-/** Whether the token may appear between `import` or `export` and the path. If not, this is a declaration. */
+/**
+ * Whether the token may appear between `import` or `export` and the path. If not, this is a
+ * declaration.
+ */
 function isClause({ kind, text }: Token): boolean {
   const declares = [
     'const',

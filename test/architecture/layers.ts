@@ -3,7 +3,8 @@
 // 1. A package imports packages of lower layers only.
 // 2. A pure package imports pure packages only.
 // 3. Relative imports stay within the package, and only tests import tests.
-// 4. A test may also import packages of the same layer, or any interface if it tests one, and files that the tests of these packages share.
+// 4. A test may also import packages of the same layer, or any interface if it tests one, and files
+//    that the tests of these packages share.
 // 5. Outside its tests, a package imports from its own part and from earlier ones only.
 import {
   type Complaint,
@@ -16,7 +17,10 @@ import {
 
 const RULE = 'layers'
 
-/** The interfaces begin at this layer. Their tests use each other in any direction: the client needs a gateway, and the gateway a client. */
+/**
+ * The interfaces begin at this layer. Their tests use each other in any direction: the client needs
+ * a gateway, and the gateway a client.
+ */
 const INTERFACES = 9
 
 /** The folders of `packages`, in the order in which they build on each other. */
@@ -63,7 +67,10 @@ function isSharedByTests(home: Package, target: string): boolean {
   )
 }
 
-/** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
+/**
+ * The files that are imported by themselves, because the index brings too much: Node.js into a
+ * browser, or the bundler or interpreter into a node.
+ */
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/construction', 'packages/ordered/aso/src/old-data/construction.ts'],
   ['@halley/aso/lint', 'packages/ordered/aso/src/lint.ts'],
@@ -113,11 +120,13 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['halley/copy-stream', 'packages/interfaces/library/src/backup/copy-stream.ts'],
   // What only Halley's own packages need.
   ['halley/internal', 'packages/interfaces/library/src/internal.ts'],
-  // Not in the index, because that is the public interface, which every new question to a leader would change.
+  // Not in the index, because that is the public interface, which every new question to a leader
+  // would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
   ['halley/simulated', 'packages/interfaces/library/src/api/simulated.ts'],
   ['halley/topics', 'packages/interfaces/library/src/topics/simulated.ts'],
-  // With these two, the commands that only ask a node start without a node's code or a parser of JavaScript.
+  // With these two, the commands that only ask a node start without a node's code or a parser of
+  // JavaScript.
   ['halley/trouble', 'packages/interfaces/library/src/health/trouble.ts'],
   ['@halley/cli-kit/settings', 'packages/tools/cli-kit/src/settings/parse.ts']
 ])
@@ -173,7 +182,10 @@ function tooHigh(home: Package, target: Package): Reason {
   }
 }
 
-/** The index.ts of a package is for other packages. Inside the package, such an import would connect all files with each other. */
+/**
+ * The index.ts of a package is for other packages. Inside the package, such an import would connect
+ * all files with each other.
+ */
 export function checkIndexImports(sources: readonly Source[]): Complaint[] {
   return sources.flatMap(({ path, home, isTest, imports }) =>
     imports

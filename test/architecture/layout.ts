@@ -1,4 +1,5 @@
-// Checks that every file has its room: the folders of the library and their order, the folders of the manual, and the names of twins.
+// Checks that every file has its room: the folders of the library and their order, the folders of
+// the manual, and the names of twins.
 import { type Complaint, isRelative, resolve, type Source } from './packages.ts'
 
 const RULE = 'layout'
@@ -6,7 +7,10 @@ const LIBRARY = 'packages/interfaces/library/src/'
 
 const ENTRIES = [`${LIBRARY}index.ts`, `${LIBRARY}internal.ts`]
 
-/** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
+/**
+ * The library's folders, the lowest first. A file may use types from any folder, but code only from
+ * its own level and lower ones.
+ */
 const LEVELS = [
   ['auth'],
   ['driver', 'health', 'old-data'],
@@ -20,7 +24,10 @@ const SHARED = ['api/keys.ts', 'start/options.ts']
 
 const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
 
-/** What exists once for each kind of object: the file name, and its folders for always-writable and for ordered objects. */
+/**
+ * What exists once for each kind of object: the file name, and its folders for always-writable and
+ * for ordered objects.
+ */
 const TWINS = [
   ['receipts.ts', 'packages/dht/request-path/src/request', 'packages/ordered/order/src/objects'],
   [

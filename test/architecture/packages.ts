@@ -89,7 +89,9 @@ export function readSources(files: Readonly<Record<string, string>>): Source[] {
   return Object.entries(files).flatMap(([path, text]) => readSource(path, text) ?? [])
 }
 
-/** The path that a relative import in `from` names. It begins with `..` if it leaves the repository. */
+/**
+ * The path that a relative import in `from` names. It begins with `..` if it leaves the repository.
+ */
 export function resolve(from: string, specifier: string): string {
   const parts = from.split('/').slice(0, -1)
   for (const part of specifier.split('/')) {

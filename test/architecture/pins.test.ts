@@ -1,5 +1,6 @@
-// Libraries whose private parts or undocumented behaviour Halley relies on. An installation ignores the lock file, so every package.json
-// names the exact version that the tests have run with. packages/dht/network/README.md lists those parts of libp2p.
+// Libraries whose private parts or undocumented behaviour Halley relies on. An installation ignores
+// the lock file, so every package.json names the exact version that the tests have run with.
+// packages/dht/network/README.md lists those parts of libp2p.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { exists, read, readAllManifests } from './repository.ts'
@@ -7,7 +8,10 @@ import { exists, read, readAllManifests } from './repository.ts'
 const NETWORK = 'packages/dht/network/test'
 const STORAGE = 'packages/dht/storage/test'
 
-/** Each library, with the tests that check what is assumed of it. Run them before you change its version. */
+/**
+ * Each library, with the tests that check what is assumed of it. Run them before you change its
+ * version.
+ */
 const PINNED: Readonly<Record<string, readonly string[]>> = {
   libp2p: [
     `${NETWORK}/libraries.test.ts`,

@@ -1,9 +1,11 @@
 // Checks which code may read clocks, draw random numbers, and do I/O.
 //
-// 1. Pure packages do none of this. Their results depend on their inputs alone, so the simulator can run them with any time, any randomness
-//    and any order of events. This also holds for the simulator itself, except for its command line.
-// 2. Of the other packages, only packages/dht/clock reads clocks. Elsewhere it is easy to measure an interval with the wall clock, which waits
-//    for hours if the clock is set. Tests, examples and benchmarks are free.
+// 1. Pure packages do none of this. Their results depend on their inputs alone, so the simulator
+//    can run them with any time, any randomness and any order of events. This also holds for the
+//    simulator itself, except for its command line.
+// 2. Of the other packages, only packages/dht/clock reads clocks. Elsewhere it is easy to measure
+//    an interval with the wall clock, which waits for hours if the clock is set. Tests, examples
+//    and benchmarks are free.
 import { isProperty } from './imports.ts'
 import type { Complaint, Source } from './packages.ts'
 
@@ -57,7 +59,10 @@ const MODULES: Readonly<Record<string, readonly string[] | 'all'>> = {
 /** The command line of the simulator. */
 const STARTERS = /^packages\/measuring\/simulator\/src\/(main\.ts|cli\/.*)$/
 
-/** The codecs of values and of index keys convert dates. They may name the type, but not read the clock with it. */
+/**
+ * The codecs of values and of index keys convert dates. They may name the type, but not read the
+ * clock with it.
+ */
 const CODECS = /^packages\/(dht\/model\/src\/values|ordered\/class-model\/src\/indexes)\//
 
 export function checkPurity(sources: readonly Source[]): Complaint[] {

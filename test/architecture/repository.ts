@@ -37,7 +37,10 @@ function programFiles(): string[] {
   return paths.filter((path) => !/\/(?:test|dist)\/|\.(?:test|d)\.ts$/.test(path))
 }
 
-/** The sources that users run or copy: the product, the examples without their tests, and the templates with theirs. */
+/**
+ * The sources that users run or copy: the product, the examples without their tests, and the
+ * templates with theirs.
+ */
 export function shippedFiles(): string[] {
   const program = programFiles().filter((path) => !path.startsWith('benchmarks/'))
   const exampleHelpers = find('examples/test/!(*.test).ts')

@@ -1,10 +1,12 @@
-// Splits a TypeScript source into tokens, with TypeScript's own scanner. So the rules never mistake comments, strings, templates and
-// regular expressions for code.
+// Splits a TypeScript source into tokens, with TypeScript's own scanner. So the rules never mistake
+// comments, strings, templates and regular expressions for code.
 import { SyntaxKind } from 'typescript/ast'
 import { createScanner } from 'typescript/ast/scanner'
 
 export interface Token {
-  /** `word`: identifiers and keywords; `string`: a plain string literal; `other`: everything else. */
+  /**
+   * `word`: identifiers and keywords; `string`: a plain string literal; `other`: everything else.
+   */
   readonly kind: 'word' | 'string' | 'other'
   /** The text as written, or the value of a string. */
   readonly text: string

@@ -1,7 +1,8 @@
 // Finds exported names that no other file imports.
 //
-// An import by a test counts, and so does an export from the package's index.ts. An exported type may also be needed by a signature in its
-// own file, so it counts as used if the file mentions it. Declaration files are left out, because JavaScript imports from them.
+// An import by a test counts, and so does an export from the package's index.ts. An exported type
+// may also be needed by a signature in its own file, so it counts as used if the file mentions it.
+// Declaration files are left out, because JavaScript imports from them.
 import { SUBPATHS } from './layers.ts'
 import { type Complaint, isRelative, PACKAGES, resolve, type Source } from './packages.ts'
 
@@ -37,7 +38,10 @@ export function checkUnusedExports(
     )
 }
 
-/** The file that an import names. For another package, this is its index.ts, unless the import names a part. */
+/**
+ * The file that an import names. For another package, this is its index.ts, unless the import names
+ * a part.
+ */
 function fileOf(from: string, specifier: string): string {
   if (isRelative(specifier)) return resolve(from, specifier)
   const target = PACKAGES.find(({ name }) => `${specifier}/`.startsWith(`${name}/`))

@@ -1,5 +1,5 @@
-// Comet's three programs while nodes come and go, and across partitions: as the paper has them, and as
-// the page on porting shows them, with the line that says how they merge.
+// Comet's three programs while nodes come and go, and across partitions: as the paper has them, and
+// as the page on porting shows them, with the line that says how they merge.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
@@ -29,7 +29,10 @@ async function start(programs: Programs): Promise<TestNetwork> {
   return network
 }
 
-/** Puts one home of each object on one side, and the others on the other. Resolves to a node of each. */
+/**
+ * Puts one home of each object on one side, and the others on the other. Resolves to a node of
+ * each.
+ */
 async function splitHomes(network: TestNetwork): Promise<[TestNode, TestNode]> {
   const { nodes } = network
   const homes = await Promise.all(Object.keys(PORTED).map((key) => nodes[0]!.lookup(key)))

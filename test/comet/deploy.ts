@@ -1,5 +1,5 @@
-// Helpers of the tests in this folder. They make objects from the text of their handlers, and run them on a simulated network with the real
-// sandbox.
+// Helpers of the tests in this folder. They make objects from the text of their handlers, and run
+// them on a simulated network with the real sandbox.
 import assert from 'node:assert/strict'
 import type { TestNetwork, TestNode } from '@halley/testing'
 

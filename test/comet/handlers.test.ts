@@ -1,6 +1,7 @@
-// When and where each handler runs, what it may do, what happens if it fails, and how its results are replicated. These are the promises of
-// Comet's extension API and of docs/build/objects/. The tests use the real sandbox on a simulated network of five nodes, with three homes for
-// each object.
+// When and where each handler runs, what it may do, what happens if it fails, and how its results
+// are replicated. These are the promises of Comet's extension API and of docs/build/objects/. The
+// tests use the real sandbox on a simulated network of five nodes, with three homes for each
+// object.
 
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

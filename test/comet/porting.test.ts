@@ -1,4 +1,5 @@
-// Runs Comet's three programs as the page on porting shows them, and checks the warnings about a port that keeps too much of Lua.
+// Runs Comet's three programs as the page on porting shows them, and checks the warnings about a
+// port that keeps too much of Lua.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'

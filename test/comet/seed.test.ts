@@ -51,7 +51,8 @@ for (const [where, options] of Object.entries({
     it('the replication scheme keeps copies at the nodes that it selects', async () => {
       await using network = await start()
       const [here] = two(network)
-      // Halley also calls selectReplicas by itself. Under another name, only comet.put can make the copies.
+      // Halley also calls selectReplicas by itself. Under another name, only comet.put can make the
+      // copies.
       const codes = { k: REPLICATION, renamed: REPLICATION.replaceAll('selectReplicas', 'choose') }
       for (const [key, code] of Object.entries(codes)) await here.put(key, { code })
       assert.equal(network.replicas('renamed').length, 3)

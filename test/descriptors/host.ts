@@ -1,5 +1,5 @@
-// A program that hosts a node and its gateway, and runs out of file descriptors. It listens on all addresses and uses mDNS, so it needs a
-// network namespace. Its first argument is the data folder.
+// A program that hosts a node and its gateway, and runs out of file descriptors. It listens on all
+// addresses and uses mDNS, so it needs a network namespace. Its first argument is the data folder.
 import assert from 'node:assert/strict'
 import { closeSync, openSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -53,7 +53,8 @@ const code = 'export default { onGet() { console.log("asked"); return 7 } }'
 assert.deepEqual(addresses(), before)
 await node.put('colour', { value: 'blue' })
 await assert.rejects(node.put('seven', { code }), { code: 'SANDBOX_FAULT' })
-// The gateway samples the memory every ten seconds. By then, the timers that read the interfaces have fired too.
+// The gateway samples the memory every ten seconds. By then, the timers that read the interfaces
+// have fired too.
 await new Promise<void>((resolve) => {
   const { rss } = process.memoryUsage
   process.memoryUsage.rss = () => {

@@ -1,5 +1,6 @@
-// Generates a class, edits of it, and arguments for its methods. The code is careless on purpose: it forgets `await`, shares and changes
-// objects, throws halfway, and sometimes keeps what is not a value.
+// Generates a class, edits of it, and arguments for its methods. The code is careless on purpose:
+// it forgets `await`, shares and changes objects, throws halfway, and sometimes keeps what is not a
+// value.
 import type { Prng } from '@halley/model'
 
 export interface Field {
@@ -161,7 +162,10 @@ export function firstVersion(prng: Prng): Version {
   return written(prng, { isOrdered: prng.chance(0.8), fields, methods }, '')
 }
 
-/** An edit of the fields, with new bodies for all methods. @param base a name that no version has used */
+/**
+ * An edit of the fields, with new bodies for all methods.
+ * @param base a name that no version has used
+ */
 export function nextVersion(prng: Prng, version: Version, base: string): Version {
   const { fields } = version
   const field = prng.pick(fields)

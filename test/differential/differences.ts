@@ -1,5 +1,5 @@
-// The differences from plain Node.js that the reference may excuse, and the rules for values among them. Each is named by the anchor of
-// its entry in docs/build/packages.md.
+// The differences from plain Node.js that the reference may excuse, and the rules for values among
+// them. Each is named by the anchor of its entry in docs/build/packages.md.
 
 export const DIFFERENCES = [
   'transaction',

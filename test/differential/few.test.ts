@@ -1,4 +1,5 @@
-// A class behaves as in plain Node.js, apart from what docs/build/packages.md lists. many.test.ts runs more seeds.
+// A class behaves as in plain Node.js, apart from what docs/build/packages.md lists. many.test.ts
+// runs more seeds.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

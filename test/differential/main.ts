@@ -1,4 +1,5 @@
-// `npm run differential`: compares generated classes in Halley and in plain Node.js, and generated workflows with a reference.
+// `npm run differential`: compares generated classes in Halley and in plain Node.js, and generated
+// workflows with a reference.
 //
 //   npm run differential -- --seeds 1000     seeds 0 to 999; prints the head of each failure
 //   npm run differential -- --seed 7         one seed; prints its classes and calls if it fails

@@ -1,4 +1,5 @@
-// Runs a generated class in plain Node.js, with one instance in memory. Wherever it departs from that, it names a difference of the manual.
+// Runs a generated class in plain Node.js, with one instance in memory. Wherever it departs from
+// that, it names a difference of the manual.
 import { stripTypeScriptTypes } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { inspect } from 'node:util'
@@ -264,7 +265,10 @@ export class Reference {
   }
 }
 
-/** Acts, and waits for all promises. Returns the reasons of the unhandled rejections, which the test runner must not see. */
+/**
+ * Acts, and waits for all promises. Returns the reasons of the unhandled rejections, which the test
+ * runner must not see.
+ */
 async function rejectionsOf(act: () => void): Promise<unknown[]> {
   const reasons: unknown[] = []
   const note = (reason: unknown) => void reasons.push(reason)

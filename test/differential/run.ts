@@ -1,5 +1,5 @@
-// One seed of the differential test: makes the same calls and deploys in plain Node.js and in a simulated network, and compares the results,
-// errors, states, logs, messages and webhooks.
+// One seed of the differential test: makes the same calls and deploys in plain Node.js and in a
+// simulated network, and compares the results, errors, states, logs, messages and webhooks.
 import assert from 'node:assert/strict'
 import { createPrng, fromJson, toPlainJson, type Value, WARNING_PREFIX } from '@halley/model'
 import { createTestNetwork } from '@halley/testing'
@@ -11,7 +11,10 @@ import { Reference, type Seen, shown } from './reference.ts'
 
 const STEPS = 60
 
-/** A state may grow exponentially. A run ends once it has this many characters, so that no call comes near the limits. */
+/**
+ * A state may grow exponentially. A run ends once it has this many characters, so that no call
+ * comes near the limits.
+ */
 const STATE_CHARACTERS = 3_000
 const LIMITS = { instructions: 5_000_000, memoryBytes: 8_000_000, stateBytes: 1_000_000 }
 
@@ -25,7 +28,10 @@ const SINK = await classCode(`export default class Sink {
 const sourceOf = ({ head, members }: Version) =>
   `import { comet, Refusal } from 'halley-dht/object'\n${head}export default class Generated extends Base {\n${members}\n}\n`
 
-/** @returns the differences that the run has needed @throws AssertionError that tells the run up to a difference that is not excused */
+/**
+ * @returns the differences that the run has needed
+ * @throws AssertionError that tells the run up to a difference that is not excused
+ */
 export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
   const prng = createPrng(`differential/${seed}`)
   const webhooks: unknown[] = []

@@ -1,5 +1,5 @@
-// Backs up a cluster while its clients write, and restores each backup into a new node. The callers check what that node shows. One object
-// is also restored into the cluster itself, under that load.
+// Backs up a cluster while its clients write, and restores each backup into a new node. The callers
+// check what that node shows. One object is also restored into the cluster itself, under that load.
 import { rm } from 'node:fs/promises'
 import type { Cluster } from './cluster.ts'
 
@@ -22,7 +22,10 @@ export async function backUp(cluster: Cluster): Promise<Backup | undefined> {
   return cluster.backups.at(-1)
 }
 
-/** Overwrites an object after a backup, and brings it back. No client uses its key, so their histories must show nothing of this. */
+/**
+ * Overwrites an object after a backup, and brings it back. No client uses its key, so their
+ * histories must show nothing of this.
+ */
 export async function restoreLive(cluster: Cluster, isOrdered: boolean): Promise<void> {
   const key = `restored-${Math.round(performance.now())}`
   const where = [
@@ -40,7 +43,10 @@ export async function restoreLive(cluster: Cluster, isOrdered: boolean): Promise
     cluster.faults.push(`${key} was restored, and is: ${out}${err}`)
 }
 
-/** Restores the backups since the last call, each into an empty node. Returns all that `read` finds there. */
+/**
+ * Restores the backups since the last call, each into an empty node. Returns all that `read` finds
+ * there.
+ */
 export async function restoreEach<T>(
   cluster: Cluster,
   say: (line: string) => void,

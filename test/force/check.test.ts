@@ -1,4 +1,5 @@
-// Tests the checkers of this folder: each rejects a history with a fault, and accepts a similar one without.
+// Tests the checkers of this folder: each rejects a history with a fault, and accepts a similar one
+// without.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { check, checkRestored } from './check.ts'

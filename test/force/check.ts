@@ -1,4 +1,5 @@
-// Consistency checkers for the fault tests. Each examines the clients' history for one kind of anomaly.
+// Consistency checkers for the fault tests. Each examines the clients' history for one kind of
+// anomaly.
 import { type Call, type History, type Shown, shownTo, tagOf, usageOf } from './history.ts'
 
 export interface Violation {
@@ -16,8 +17,8 @@ export function check(history: History): Violation[] {
 }
 
 /**
- * Checks what a node shows after a backup was restored into it. It must have every write that was acknowledged before the backup began, and
- * none that began after its end.
+ * Checks what a node shows after a backup was restored into it. It must have every write that was
+ * acknowledged before the backup began, and none that began after its end.
  */
 export function checkRestored(
   calls: readonly Call[],
@@ -31,7 +32,8 @@ export function checkRestored(
         ? { ...call, answer }
         : call
     )
-  // A write that was only read may have begun after its node was copied, which is the same as on a damaged disk.
+  // A write that was only read may have begun after its node was copied, which is the same as on a
+  // damaged disk.
   return check({ calls: known, lastLook, calm: [], damaged: true }).map((found) => ({
     ...found,
     message: `after a restore: ${found.message}`
@@ -90,9 +92,10 @@ const agreed: Checker = ({ key, lastLook }) => {
   ]
 }
 
-// No write is lost that was acknowledged, or returned by a get. At the end, it can be read, or a later write has superseded it. That later
-// write has to be safe in the same sense, or be a delete, and its client must have seen the earlier one. A put without a context need not have
-// seen it, but must not have succeeded before the earlier one began.
+// No write is lost that was acknowledged, or returned by a get. At the end, it can be read, or a
+// later write has superseded it. That later write has to be safe in the same sense, or be a delete,
+// and its client must have seen the earlier one. A put without a context need not have seen it, but
+// must not have succeeded before the earlier one began.
 const kept: Checker = (story) => {
   const { key, calls, lastLook, history } = story
   const final = new Set(lastLook.flatMap(shownTo).flatMap(({ tags }) => tags))
@@ -158,7 +161,8 @@ const buried: Checker = (story) => {
   })
 }
 
-// While there are no faults, a get of a set returns every tag that was acknowledged before the get began.
+// While there are no faults, a get of a set returns every tag that was acknowledged before the get
+// began.
 const fresh: Checker = ({ key, calls, history }) => {
   if (usageOf(key) !== 'set') return []
   return history.calm.flatMap(([from, to]) => {
@@ -214,13 +218,18 @@ function storiesOf(history: History): Map<string, Story> {
   return stories
 }
 
-/** The versions that a write supersedes: those that its client received together with the context. */
+/**
+ * The versions that a write supersedes: those that its client received together with the context.
+ */
 function namedBy({ byId }: Story, { basis }: Call): Set<string> {
   const source = basis === undefined ? undefined : byId.get(basis)
   return new Set(source === undefined ? [] : shownTo(source).map(({ version }) => version))
 }
 
-/** The tags that can be read at the end, and those that a delete or a put with a safe tag may have superseded. */
+/**
+ * The tags that can be read at the end, and those that a delete or a put with a safe tag may have
+ * superseded.
+ */
 function safeTags(
   { key, calls, byId }: Story,
   final: ReadonlySet<string>

@@ -1,4 +1,5 @@
-// The workload of the fault tests: HTTP clients that pick a random node for each request, and record all requests and answers.
+// The workload of the fault tests: HTTP clients that pick a random node for each request, and
+// record all requests and answers.
 import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/model'
 import { type Answer, type Call, type Shown, shownTo, usageOf } from './history.ts'
@@ -6,7 +7,10 @@ import { type Answer, type Call, type Shown, shownTo, usageOf } from './history.
 /** Longer than a node takes to answer that it has failed. */
 const PATIENT_MS = 25_000
 
-/** Most clients give up early and use another node. Otherwise they would mostly wait for nodes that hang. */
+/**
+ * Most clients give up early and use another node. Otherwise they would mostly wait for nodes that
+ * hang.
+ */
 const HASTY_MS = 1_000
 
 /** Returns the URL of a node, or undefined if it is down. */

@@ -1,5 +1,5 @@
-// A cluster of real nodes, each behind a proxy. Nodes only announce the address of their proxy, so that all their connections pass through
-// it.
+// A cluster of real nodes, each behind a proxy. Nodes only announce the address of their proxy, so
+// that all their connections pass through it.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
@@ -9,7 +9,10 @@ import type { Backup } from './backups.ts'
 import { acquainted, Processes, type Started } from './processes.ts'
 import { Proxies } from './proxies.ts'
 
-/** Outgoing sockets are not bound to this address. So a node's port stays free while the node is down. */
+/**
+ * Outgoing sockets are not bound to this address. So a node's port stays free while the node is
+ * down.
+ */
 const HOST = '127.0.0.2'
 
 const WRONG_CLOCK = new URL('./wrong-clock.ts', import.meta.url)
@@ -49,7 +52,9 @@ export class Cluster {
   readonly names: readonly string[]
   readonly proxies: Proxies
   readonly processes: Processes
-  /** Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy. */
+  /**
+   * Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy.
+   */
   readonly faults: string[] = []
   /** The backups that have not been restored yet. */
   readonly backups: Backup[] = []
@@ -121,8 +126,8 @@ export class Cluster {
   }
 
   /**
-   * Starts a node whose data file is damaged. If the whole file is unreadable, the node has to refuse, and to tell the operator about
-   * --refill. Then it is started with this flag.
+   * Starts a node whose data file is damaged. If the whole file is unreadable, the node has to
+   * refuse, and to tell the operator about --refill. Then it is started with this flag.
    * @returns whether the node needed --refill
    */
   async upDamaged(name: string): Promise<boolean> {
@@ -160,7 +165,10 @@ export class Cluster {
       )
   }
 
-  /** Kills a node and removes its data folder with its identity. The next node of this name is a new one. Returns the id of the old one. */
+  /**
+   * Kills a node and removes its data folder with its identity. The next node of this name is a new
+   * one. Returns the id of the old one.
+   */
   async lose(name: string): Promise<string> {
     const id = this.#member(name).up?.id
     assert.ok(id !== undefined, `${name} is down`)
@@ -170,7 +178,9 @@ export class Cluster {
     return id
   }
 
-  /** Removes a lost member from the ring, as an operator does. In the overlay, nothing needs doing. */
+  /**
+   * Removes a lost member from the ring, as an operator does. In the overlay, nothing needs doing.
+   */
   async forget(id: string): Promise<void> {
     if (this.#placement !== 'ring') return
     const http = this.names.map((name) => this.http(name)).find((http) => http !== undefined)
@@ -202,7 +212,10 @@ export class Cluster {
     this.#member(name).up?.process.kill('SIGUSR2')
   }
 
-  /** Sets how long each write takes at a node that is up, until it is restarted. That includes the writes in flight. */
+  /**
+   * Sets how long each write takes at a node that is up, until it is restarted. That includes the
+   * writes in flight.
+   */
   setDiskDelay(name: string, ms: number): void {
     assert.ok(this.#preloads.includes(SLOW_DISK), 'the cluster was started without slow disks')
     writeFileSync(this.#diskFile(name), String(ms))
@@ -224,8 +237,9 @@ export class Cluster {
   }
 
   /**
-   * Waits until each node has said that another one may be stopped, as `halley health --before-stop` asks. If that takes too long, it is a
-   * fault. Nodes that have ended by themselves are started again.
+   * Waits until each node has said that another one may be stopped, as
+   * `halley health --before-stop` asks. If that takes too long, it is a fault. Nodes that have
+   * ended by themselves are started again.
    */
   async healthy(): Promise<void> {
     const deadline = performance.now() + HEALTHY_MS
@@ -254,7 +268,10 @@ export class Cluster {
     }
   }
 
-  /** Checks that no node knows the real address of another one, because it could then bypass the proxies. */
+  /**
+   * Checks that no node knows the real address of another one, because it could then bypass the
+   * proxies.
+   */
   async checkProxies(): Promise<void> {
     for (const name of this.names) {
       const answer = await fetch(`${this.http(name)}/v1/peers`, {
@@ -307,7 +324,8 @@ export class Cluster {
   #said(name: string, text: string): void {
     const member = this.#member(name)
     member.said = `${member.said}${text}`.slice(-2_000)
-    // Messages of the storage engine about failed commits are expected. Clients see the outcome of those writes.
+    // Messages of the storage engine about failed commits are expected. Clients see the outcome of
+    // those writes.
     for (const line of text.split('\n'))
       if (/^\s+at .*:\d+:\d+|"event":"fault"|unhandled|uncaught|fatal|abort/i.test(line))
         this.faults.push(`${name} says: ${line}`)

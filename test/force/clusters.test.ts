@@ -1,4 +1,5 @@
-// Tests real nodes that are started with a wrong address or a missing flag. One operator's mistake must not affect another cluster.
+// Tests real nodes that are started with a wrong address or a missing flag. One operator's mistake
+// must not affect another cluster.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

@@ -1,5 +1,6 @@
-// Real nodes: one is killed, and its data file is damaged before it starts again. It never returns damaged records, which it finds by their
-// checksums, and gets them from the other nodes. If the whole file is unreadable, it refuses to start without --refill.
+// Real nodes: one is killed, and its data file is damaged before it starts again. It never returns
+// damaged records, which it finds by their checksums, and gets them from the other nodes. If the
+// whole file is unreadable, it refuses to start without --refill.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,7 +17,10 @@ const KEYS = Array.from({ length: 30 }, (_, at) => `key-${at}`)
 /** Long enough that most of the damaged bytes belong to values. */
 const VALUE = 'v'.repeat(1_500)
 
-/** Changes a byte in every third value in the file, also in free pages. Returns how many values were changed. */
+/**
+ * Changes a byte in every third value in the file, also in free pages. Returns how many values were
+ * changed.
+ */
 function damageValues(file: string): number {
   const bytes = readFileSync(file)
   let found = 0
@@ -75,7 +79,9 @@ describe('a node with a damaged data file', () => {
       }
     )
 
-  /** Waits until each key can be read through every node, and all three homes have the same version. */
+  /**
+   * Waits until each key can be read through every node, and all three homes have the same version.
+   */
   async function whole(): Promise<void> {
     for (const [at, key] of KEYS.entries()) {
       for (const node of [struck, ...others])

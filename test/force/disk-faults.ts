@@ -22,12 +22,18 @@ const FLAGS_AT = 18
 const BRANCH = 1
 const LEAF = 2
 
-/** Forbids the process to make any file longer than its data file is. To the node, this looks like a full disk. */
+/**
+ * Forbids the process to make any file longer than its data file is. To the node, this looks like a
+ * full disk.
+ */
 export function fillDisk(pid: number | undefined, folder: string): void {
   limitFiles(pid, String(statSync(join(folder, FILE)).size))
 }
 
-/** Forbids the process to write to any file. To the node, this looks like a disk that has become read-only. */
+/**
+ * Forbids the process to write to any file. To the node, this looks like a disk that has become
+ * read-only.
+ */
 export function lockDisk(pid: number | undefined): void {
   limitFiles(pid, '0')
 }
@@ -46,7 +52,10 @@ export function removeData(folder: string): void {
   for (const file of [FILE, 'halley.log']) rmSync(join(folder, file), { force: true })
 }
 
-/** Copies the files of a folder as an operator does. Files that exist already are overwritten in place. */
+/**
+ * Copies the files of a folder as an operator does. Files that exist already are overwritten in
+ * place.
+ */
 export function copyFolder(from: string, to: string): void {
   execFileSync('cp', ['-a', `${from}/.`, to])
 }
@@ -73,7 +82,8 @@ export function damageFile(folder: string, prng: Prng, how: Damage = prng.pick(D
     )
     // A small tree has no branch pages.
     if (found.length === 0) return damageFile(folder, prng, 'leaf')
-    // Many pages are free although they have contents. A third of them is damaged, so that some pages in use are among them.
+    // Many pages are free although they have contents. A third of them is damaged, so that some
+    // pages in use are among them.
     const struck = Array.from({ length: Math.ceil(found.length / 3) }, () => prng.pick(found))
     for (const page of struck) {
       const bytes = Uint8Array.from({ length: how === 'bytes' ? 16 : PAGE_BYTES }, () =>

@@ -1,4 +1,5 @@
-// The faults that can be injected into a cluster of real nodes. Each returns a function that heals it.
+// The faults that can be injected into a cluster of real nodes. Each returns a function that heals
+// it.
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -371,7 +372,8 @@ const olderCopy: Fault = {
     const heal = async (): Promise<void> => {
       await cluster.kill(name)
       copyFolder(copy, folder)
-      // A log that began after the copy does not belong to it. The node would refuse to start, and ask for this.
+      // A log that began after the copy does not belong to it. The node would refuse to start, and
+      // ask for this.
       if (!existsSync(join(copy, 'halley.log')))
         await rm(join(folder, 'halley.log'), { force: true })
       await rm(copy, { recursive: true })
@@ -413,7 +415,8 @@ export const ORDERED_FAULTS: readonly Fault[] = [
 ]
 
 /**
- * Returns all faults, or those named, in a random order. Each occurs once, so that no second disk is damaged before the first is repaired.
+ * Returns all faults, or those named, in a random order. Each occurs once, so that no second disk
+ * is damaged before the first is repaired.
  */
 export function drawFaults(prng: Prng, names?: readonly string[], all = FAULTS): Fault[] {
   const meant = all.filter(({ name }) => names === undefined || names.includes(name))

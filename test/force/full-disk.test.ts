@@ -1,5 +1,5 @@
-// Real nodes with small file systems of their own, which fill up. The nodes keep serving, and write again once there is room.
-// The tests need the right to mount in a namespace of its own.
+// Real nodes with small file systems of their own, which fill up. The nodes keep serving, and write
+// again once there is room. The tests need the right to mount in a namespace of its own.
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -102,7 +102,8 @@ test('rows that have filled all disks can be read and deleted, and then writes r
   // The second time shows that the deletion has freed the disks, and not only their reserve.
   for (const book of ['large', 'next']) {
     let pages = 0
-    // The rows of the last book are removed in the background, so the disks may seem full too early.
+    // The rows of the last book are removed in the background, so the disks may seem full too
+    // early.
     const fill = async (): Promise<boolean> => {
       for (;;) {
         const { error, value } = await call(first, `${book}/add`)
@@ -116,7 +117,8 @@ test('rows that have filled all disks can be read and deleted, and then writes r
     await until(fill, () => `room for more than ${pages} rows`)
     assert.ok((await refusals()) > before, 'the alert HalleyDiskRefuses would fire')
     for (const node of nodes) {
-      // The disks are full to within one call, so the log that is dropped meanwhile may make room for another.
+      // The disks are full to within one call, so the log that is dropped meanwhile may make room
+      // for another.
       const { error, value } = await call(node, `${book}/add`)
       if (error === undefined) pages = value as number
       else assert.deepEqual([error.code, error.reason], ['STORAGE_FAILED', 'DISK_FULL'])

@@ -26,14 +26,20 @@ export interface Call {
   readonly node: string
   readonly op: 'get' | 'put' | 'delete'
   readonly key: string
-  /** The tags that a put writes. The last one is its own, and the others are from the versions that it has read. */
+  /**
+   * The tags that a put writes. The last one is its own, and the others are from the versions that
+   * it has read.
+   */
   readonly tags?: readonly string[]
   /** The earlier call whose context this put or delete carries. */
   readonly basis?: number
   /** Milliseconds, by the same clock for all calls. */
   readonly startedAt: number
   readonly endedAt: number
-  /** Absent if the connection broke or the client gave up. The write may still have taken effect, or do so later. */
+  /**
+   * Absent if the connection broke or the client gave up. The write may still have taken effect, or
+   * do so later.
+   */
   readonly answer?: Answer
 }
 
@@ -59,7 +65,10 @@ export interface History {
   readonly lastLook: readonly Call[]
   /** Intervals without faults, from the first time to just before the second. */
   readonly calm: readonly (readonly [number, number])[]
-  /** Whether a disk was damaged, or went back in time. Then a write without an acknowledgement may be lost, even if a get has returned it. */
+  /**
+   * Whether a disk was damaged, or went back in time. Then a write without an acknowledgement may
+   * be lost, even if a get has returned it.
+   */
   readonly damaged: boolean
 }
 

@@ -1,5 +1,6 @@
-// Real nodes: many clients create the same object at once. Then all nodes are killed with SIGKILL while they serve, and start again without
-// bootstrap addresses. ring.test.ts does the same with a ring.
+// Real nodes: many clients create the same object at once. Then all nodes are killed with SIGKILL
+// while they serve, and start again without bootstrap addresses. ring.test.ts does the same with a
+// ring.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { acquainted, get, Processes, put, type Started } from './processes.ts'
@@ -30,7 +31,8 @@ test('exactly one of 50 clients creates an object if all try at once through thr
       create(nodes[at % NODES] as Started, `${tries}`, at)
     )
     const statuses = await Promise.all(creations)
-    // If too few nodes answer in time, both sides may accept a write, as in a split network (docs/build/objects.md).
+    // If too few nodes answer in time, both sides may accept a write, as in a split network
+    // (docs/build/objects.md).
     if (statuses.some((status) => status >= 500)) {
       assert.ok(tries < 4 * CREATED, 'most tries must count')
       context.diagnostic(`key ${tries} does not count: ${statuses.join(' ')}`)

@@ -1,7 +1,7 @@
 // npm run force -- --minutes 10 [--seed S] [--placement xor|ring] [--faults kill,pause]
 //
-// Runs rounds of faults against real nodes until the time is up. Each round has every fault once. `npm run force -- operate` is in
-// operate.ts, and `npm run force -- ordered` in ordered/run.ts.
+// Runs rounds of faults against real nodes until the time is up. Each round has every fault once.
+// `npm run force -- operate` is in operate.ts, and `npm run force -- ordered` in ordered/run.ts.
 import { parseArgs } from 'node:util'
 import { createPrng } from '@halley/model'
 import { Cluster } from './cluster.ts'

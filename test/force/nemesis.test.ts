@@ -1,5 +1,6 @@
-// Real nodes behind proxies: all kinds of faults happen one at a time while clients work. Then the checkers look at what the clients saw.
-// HALLEY_SEED repeats the faults of a run, but not the exact timing of the processes.
+// Real nodes behind proxies: all kinds of faults happen one at a time while clients work. Then the
+// checkers look at what the clients saw. HALLEY_SEED repeats the faults of a run, but not the exact
+// timing of the processes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/model'

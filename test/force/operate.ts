@@ -1,7 +1,8 @@
-// npm run force -- operate [--minutes 5] [--seed S] [--placement xor|ring] [--faults restart,kill] [--json]
+// npm run force -- operate [--minutes 5] [--seed S] [--placement xor|ring] [--faults restart,kill]
+// [--json]
 //
-// Operates a cluster under load: injects one fault at a time, and waits until `halley health` allows stopping another node. The result is a
-// table with a row for each fault.
+// Operates a cluster under load: injects one fault at a time, and waits until `halley health`
+// allows stopping another node. The result is a table with a row for each fault.
 import { columns } from '../../packages/tools/cli-kit/src/output/print.ts'
 import type { Violation } from './check.ts'
 import { Cluster } from './cluster.ts'
@@ -17,18 +18,26 @@ export interface OperateSettings {
   readonly say: (line: string) => void
 }
 
-/** What one kind of fault did to the clients, from its beginning until the cluster was healthy again. */
+/**
+ * What one kind of fault did to the clients, from its beginning until the cluster was healthy
+ * again.
+ */
 export interface Row {
   readonly fault: string
   readonly requests: number
   readonly failed: number
-  /** Failed requests to nodes that clients could reach. A node that cannot write to its disk is one of them. */
+  /**
+   * Failed requests to nodes that clients could reach. A node that cannot write to its disk is one
+   * of them.
+   */
   readonly failedAtReachable: number
   /** How requests failed, and how many. */
   readonly failures: Readonly<Record<string, number>>
   /** Acknowledged or observed writes, from this fault or earlier, that were lost. */
   readonly writesLost: number
-  /** From the end of the fault until all copies were there. Of several restarts, the longest time. */
+  /**
+   * From the end of the fault until all copies were there. Of several restarts, the longest time.
+   */
   readonly secondsUntilHealthy: number
   /** All that the checkers found, lost writes included. */
   readonly violations: readonly Violation[]
@@ -79,7 +88,10 @@ function nameOf({ check, key, message }: Violation): string {
   return `${check} ${key} ${message}`
 }
 
-/** Wraps a fault so that it ends only when all copies are restored. A fault with a duration lasts `lastingMs`. */
+/**
+ * Wraps a fault so that it ends only when all copies are restored. A fault with a duration lasts
+ * `lastingMs`.
+ */
 function untilHealthy(fault: Fault, lastingMs: number): Fault {
   const ms = fault.max === 0 ? 0 : lastingMs
   return {

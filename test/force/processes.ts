@@ -1,5 +1,6 @@
-// Real nodes for tests. Each is a process of the launcher on loopback, with a data folder of its own. At the end, all processes that still
-// run are killed, and the folders are removed, also if the test is interrupted.
+// Real nodes for tests. Each is a process of the launcher on loopback, with a data folder of its
+// own. At the end, all processes that still run are killed, and the folders are removed, also if
+// the test is interrupted.
 import type { ChildProcess } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -28,7 +29,10 @@ export interface Surroundings {
   readonly http?: string
   /** The program. Default: that of this checkout. */
   readonly launcher?: string
-  /** Called with the node's stderr. By default, lines that are not log events go to the test's stderr. */
+  /**
+   * Called with the node's stderr. By default, lines that are not log events go to the test's
+   * stderr.
+   */
   readonly onError?: (text: string) => void
   /** A command that runs the node's command, which is appended to it. */
   readonly within?: readonly string[]
@@ -176,7 +180,10 @@ async function peersOf({ http }: Started, token?: string): Promise<number> {
   return ((await answer.json()) as { peers: number }).peers
 }
 
-/** Puts a value. If too few nodes answer in time, it tries again, as a client does. Returns the last status. */
+/**
+ * Puts a value. If too few nodes answer in time, it tries again, as a client does. Returns the last
+ * status.
+ */
 export async function put({ http }: Started, key: string, value: unknown): Promise<number> {
   const end = steadyMs() + PATIENT_MS
   for (;;) {

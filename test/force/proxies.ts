@@ -1,4 +1,5 @@
-// Controls the proxies from a test. They run in a process of their own (proxy/main.ts), so that the work of the test does not delay them.
+// Controls the proxies from a test. They run in a process of their own (proxy/main.ts), so that the
+// work of the test does not delay them.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
@@ -31,7 +32,10 @@ export class Proxies {
     return (await this.#ask({ do: 'open', name })).port as number
   }
 
-  /** Tells the proxies the process and the address of a node. Until then, it cannot connect to others, nor others to it. */
+  /**
+   * Tells the proxies the process and the address of a node. Until then, it cannot connect to
+   * others, nor others to it.
+   */
   async lead(name: string, behind: { pid: number; host: string; port: number }): Promise<void> {
     await this.#ask({ do: 'node', name, ...behind })
   }

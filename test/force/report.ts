@@ -32,7 +32,10 @@ interface Tally {
   readonly ms: number[]
 }
 
-/** For each fault, how many requests succeeded while it lasted, and how others failed. Nodes that the fault affected do not count. */
+/**
+ * For each fault, how many requests succeeded while it lasted, and how others failed. Nodes that
+ * the fault affected do not count.
+ */
 function available(rounds: readonly Round[]): string[] {
   const tallies = new Map<string, Tally>()
   for (const { history, episodes } of rounds)
@@ -73,7 +76,9 @@ function isAsked({ node, startedAt }: Call, { out, from, to }: Episode): boolean
   return startedAt >= from && startedAt < to && !out.includes(node)
 }
 
-/** Whether the request succeeded, or failed because of the object and not because of the network. */
+/**
+ * Whether the request succeeded, or failed because of the object and not because of the network.
+ */
 export function isServed({ answer }: Call): boolean {
   return answer?.ok === true || (answer !== undefined && OF_THE_OBJECT.has(answer.code))
 }

@@ -1,5 +1,5 @@
-// Real nodes in a ring. Two rings become one, a node joins, one is killed and comes back, and one leaves. Every key can be read all the
-// time. Then all nodes are killed, and form the ring again.
+// Real nodes in a ring. Two rings become one, a node joins, one is killed and comes back, and one
+// leaves. Every key can be read all the time. Then all nodes are killed, and form the ring again.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, test } from 'node:test'
@@ -92,8 +92,9 @@ async function agreed(nodes: readonly Started[], members: number): Promise<void>
 }
 
 /**
- * A get that is asked once more after a 503. On a busy machine a healthy home may answer too late, and the node then refuses rather than
- * guess. The simulator checks that no request fails while nothing is wrong.
+ * A get that is asked once more after a 503. On a busy machine a healthy home may answer too late,
+ * and the node then refuses rather than guess. The simulator checks that no request fails while
+ * nothing is wrong.
  */
 async function read(node: Started, key: string): ReturnType<typeof get> {
   const answer = await get(node, key)

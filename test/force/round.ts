@@ -1,5 +1,5 @@
-// One round: clients work while faults happen one at a time. Then all faults end, every key is read through every node, and the checkers
-// look at what the clients saw.
+// One round: clients work while faults happen one at a time. Then all faults end, every key is read
+// through every node, and the checkers look at what the clients saw.
 import { setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '@halley/model'
 import { restoreEach } from './backups.ts'
@@ -18,7 +18,10 @@ export interface RoundSettings {
   /** The number of keys of each use (history.ts). */
   readonly keys: number
   readonly clients: number
-  /** The average pause between two requests of a client. It keeps the load moderate, because speed is not tested. */
+  /**
+   * The average pause between two requests of a client. It keeps the load moderate, because speed
+   * is not tested.
+   */
   readonly thinkMs: number
   readonly say: (line: string) => void
 }
@@ -48,7 +51,9 @@ const PAUSE_MS = 700
 /** How long the nodes may take to agree after the last fault. */
 const AGREEMENT_MS = 120_000
 
-/** The longest time for an answer. A node gives up a request after 8 s, and the machine may be busy. */
+/**
+ * The longest time for an answer. A node gives up a request after 8 s, and the machine may be busy.
+ */
 const ANSWER_MS = 20_000
 
 export async function playRound(cluster: Cluster, settings: RoundSettings): Promise<Round> {
@@ -138,7 +143,10 @@ function keysOf(seed: string, count: number): string[] {
   )
 }
 
-/** Reads every key through every node until all answers agree, or the time is up. Returns the last answers for each key. */
+/**
+ * Reads every key through every node until all answers agree, or the time is up. Returns the last
+ * answers for each key.
+ */
 async function look(cluster: Cluster, keys: readonly string[]): Promise<Call[]> {
   const deadline = performance.now() + AGREEMENT_MS
   const calls: Call[] = []
@@ -172,7 +180,10 @@ function alike(looks: readonly Call[]): boolean {
   return new Set(seen).size === 1 && seen[0] !== 'failed'
 }
 
-/** Whether all requests before the first fault were fast. If not, fallbacks may have stood in for slow homes, and reads may miss writes. */
+/**
+ * Whether all requests before the first fault were fast. If not, fallbacks may have stood in for
+ * slow homes, and reads may miss writes.
+ */
 function isCalm(calls: readonly Call[], until: number): boolean {
   return calls.every((call) => call.startedAt >= until || call.endedAt - call.startedAt < 500)
 }

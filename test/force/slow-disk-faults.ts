@@ -1,4 +1,5 @@
-// The faults by which one disk hangs or crawls. They need a cluster with `hasSlowDisks`, and check that the other nodes keep serving meanwhile.
+// The faults by which one disk hangs or crawls. They need a cluster with `hasSlowDisks`, and check
+// that the other nodes keep serving meanwhile.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LIMIT_MS } from '../support/wait.ts'
@@ -54,7 +55,10 @@ function faultOf(name: string, delayMs: number, spaces: readonly Space[]): Fault
   }
 }
 
-/** A busy machine fails some requests, so it is a fault only if no attempt succeeds. Returns the number of attempts. */
+/**
+ * A busy machine fails some requests, so it is a fault only if no attempt succeeds. Returns the
+ * number of attempts.
+ */
 async function repeat(
   cluster: Cluster,
   goal: string,

@@ -1,5 +1,6 @@
-// Preloaded into a node, so that a test can slow its disk down without privileges. On SIGURG the node reads from a file how many milliseconds each write to
-// its write-ahead log takes. LMDB's own writes cannot be reached from here, but a busy node commits through the log.
+// Preloaded into a node, so that a test can slow its disk down without privileges. On SIGURG the
+// node reads from a file how many milliseconds each write to its write-ahead log takes. LMDB's own
+// writes cannot be reached from here, but a busy node commits through the log.
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 
@@ -19,7 +20,8 @@ Object.assign(fs, {
     }
     attempt()
   },
-  // A blocked event loop would be the fault `pause`. After a short write, the node continues asynchronously.
+  // A blocked event loop would be the fault `pause`. After a short write, the node continues
+  // asynchronously.
   writeSync: (...args: Parameters<typeof writeSync>): number =>
     isDelayed(args[0]) ? 0 : writeSync(...args)
 })

@@ -1,4 +1,5 @@
-// Real nodes: the disk of one in three hangs, and then crawls. The others serve every key meanwhile, and name the cause.
+// Real nodes: the disk of one in three hangs, and then crawls. The others serve every key
+// meanwhile, and name the cause.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/model'

@@ -1,7 +1,9 @@
-// `npm run fuzz:client`: runs each method of the client against a gateway that sends well-formed frames with odd contents (gateway.ts).
+// `npm run fuzz:client`: runs each method of the client against a gateway that sends well-formed
+// frames with odd contents (gateway.ts).
 //
-// Whatever arrives, the client has to change no built-in object, throw nothing but a HalleyError at its caller, end each request, show
-// only what an owned key's rules permit, and work again when the gateway becomes honest. A seed repeats the frames, but not their timing.
+// Whatever arrives, the client has to change no built-in object, throw nothing but a HalleyError at
+// its caller, end each request, show only what an owned key's rules permit, and work again when the
+// gateway becomes honest. A seed repeats the frames, but not their timing.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
@@ -38,7 +40,10 @@ const { values: options } = parseArgs({
 
 /** Far above the longest wait that a gateway can cause. */
 const HANG_MS = 120_000
-/** The gateway of a round is honest after this many requests. It closes a connection this long after an odd answer. */
+/**
+ * The gateway of a round is honest after this many requests. It closes a connection this long after
+ * an odd answer.
+ */
 const ODD = { requests: 5, ms: 100 }
 
 interface Counter {
@@ -233,7 +238,8 @@ async function idle(): Promise<void> {
 }
 
 console.log(`seed ${options.seed}`)
-// Rounds overlap, because most wait for a timeout or a backoff. With more than the machine can serve, they would time out before any answer.
+// Rounds overlap, because most wait for a timeout or a backoff. With more than the machine can
+// serve, they would time out before any answer.
 const played: Promise<void>[] = []
 for (let number = 0; number < Number(options.rounds); number++) {
   played.push(play(String(number)))

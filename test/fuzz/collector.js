@@ -1,5 +1,6 @@
-// Runs inside a node under test. On SIGUSR2 it collects all garbage, and logs the memory that is left; the node's metrics include garbage.
-// It is plain JavaScript, because the TypeScript compiler of Node.js would add to that memory.
+// Runs inside a node under test. On SIGUSR2 it collects all garbage, and logs the memory that is
+// left; the node's metrics include garbage. It is plain JavaScript, because the TypeScript compiler
+// of Node.js would add to that memory.
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 

@@ -1,4 +1,5 @@
-// A few seconds of each fuzzer, and proof that the network's notices a crash. main.ts fuzzes for longer.
+// A few seconds of each fuzzer, and proof that the network's notices a crash. main.ts fuzzes for
+// longer.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// The gateway of the client's fuzzer (client.ts). It answers each request as a node would, and then makes the answer odd. For owned keys it
-// is an adversary: it has a user of its own, and everything that the owner has ever signed.
+// The gateway of the client's fuzzer (client.ts). It answers each request as a node would, and then
+// makes the answer odd. For owned keys it is an adversary: it has a user of its own, and everything
+// that the owner has ever signed.
 import type { Prng, SignedEntry } from '@halley/model'
 import { createUser } from '../../packages/interfaces/client/src/keys.ts'
 import { sign } from '../../packages/interfaces/client/src/owned/cryptography.ts'
@@ -194,7 +195,10 @@ export function oddFrames(random: Prng, request: Request): string[] {
   )
 }
 
-/** Each operation works on the path of the one before, or a step deeper: that is how a patch could make its way to a prototype. */
+/**
+ * Each operation works on the path of the one before, or a step deeper: that is how a patch could
+ * make its way to a prototype.
+ */
 function patchOf(random: Prng): object[] {
   let path = random.pick(['', '/0', '/list', '/list/1'])
   return Array.from({ length: 1 + random.below(3) }, (_, at) => {

@@ -1,6 +1,8 @@
-// `npm run fuzz:network`: starts two nodes, and sends them odd messages on every port and in every protocol.
+// `npm run fuzz:network`: starts two nodes, and sends them odd messages on every port and in every
+// protocol.
 //
-// A seed repeats the messages that the fuzzer begins with. It does not repeat their timing, or the answers that depend on the node.
+// A seed repeats the messages that the fuzzer begins with. It does not repeat their timing, or the
+// answers that depend on the node.
 import { randomInt } from 'node:crypto'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'

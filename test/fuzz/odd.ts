@@ -1,5 +1,6 @@
-// Mutates valid messages into odd ones. Random bytes fail at the first check of a protocol, so most mutations change one field and leave
-// the rest intact: the field is missing, repeated, of another type, or at a boundary.
+// Mutates valid messages into odd ones. Random bytes fail at the first check of a protocol, so most
+// mutations change one field and leave the rest intact: the field is missing, repeated, of another
+// type, or at a boundary.
 import type { Prng } from '@halley/model'
 
 const NUMBERS = [
@@ -98,7 +99,8 @@ function oddLength(random: Prng): number {
 }
 
 /**
- * A copy of the value with up to three mutations. One in five is left valid, so that conversations get beyond their first message.
+ * A copy of the value with up to three mutations. One in five is left valid, so that conversations
+ * get beyond their first message.
  * @param keepsTypes for formats that cannot express a field of another type
  */
 export function odd<T>(random: Prng, value: T, keepsTypes = false): T {
@@ -177,7 +179,10 @@ export function fieldsOf(random: Prng, value: object): [string, unknown][] {
   return [...fields, [name, mutated(random, field)]]
 }
 
-/** JSON that `JSON.stringify` would not write: with repeated names, -0, and numbers that parse as Infinity. */
+/**
+ * JSON that `JSON.stringify` would not write: with repeated names, -0, and numbers that parse as
+ * Infinity.
+ */
 export function json(random: Prng, value: unknown): string {
   if (Array.isArray(value)) return `[${value.map((item) => json(random, item))}]`
   if (isRecord(value))

@@ -1,5 +1,5 @@
-// The libp2p hosts of the fuzzer. A few are members of the node's cluster for the whole run, and listen on the same ports throughout.
-// Strangers have a new identity each, and last for one turn.
+// The libp2p hosts of the fuzzer. A few are members of the node's cluster for the whole run, and
+// listen on the same ports throughout. Strangers have a new identity each, and last for one turn.
 import { noise } from '@chainsafe/libp2p-noise'
 import { formatPeerVersion, OWN_LEVEL, type Prng } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
@@ -64,7 +64,10 @@ export class Peers {
     return this.members.slice(0, STEADY)
   }
 
-  /** A member for this turn alone. The node may answer an odd message by closing the connection, which would end other turns too. */
+  /**
+   * A member for this turn alone. The node may answer an odd message by closing the connection,
+   * which would end other turns too.
+   */
   async borrow(turn: Turn): Promise<Host> {
     const member =
       this.#free.shift() ?? (await new Promise<Host>((resolve) => this.#borrowers.push(resolve)))
@@ -76,7 +79,10 @@ export class Peers {
     return member
   }
 
-  /** Lets all hosts answer the streams that the node opens with a protocol. @param name of the protocol in the report */
+  /**
+   * Lets all hosts answer the streams that the node opens with a protocol.
+   * @param name of the protocol in the report
+   */
   async answer(name: string, protocol: string, answer: Answer): Promise<void> {
     this.#answers.set(protocol, { name, answer })
     for (const host of this.members) await this.#handle(host, protocol)
@@ -128,7 +134,10 @@ export class Peers {
     return connection
   }
 
-  /** Keeps the members disconnected meanwhile. They are homes of some keys, so a put may fail while they answer nonsense. */
+  /**
+   * Keeps the members disconnected meanwhile. They are homes of some keys, so a put may fail while
+   * they answer nonsense.
+   */
   async whileAway(check: () => Promise<void>): Promise<void> {
     this.#isAway = true
     for (const host of this.members)
@@ -138,7 +147,8 @@ export class Peers {
   }
 
   async #handle(host: Host, protocol: string): Promise<void> {
-    // Only steady members store objects. With more homes, few requests of clients would ever be served by the node itself.
+    // Only steady members store objects. With more homes, few requests of clients would ever be
+    // served by the node itself.
     const isStoring = protocol === HALLEY_PROTOCOL || protocol === LARGE_PROTOCOL
     if (isStoring && this.members.indexOf(host) >= STEADY) return
     const { name, answer } = this.#answers.get(protocol)!

@@ -1,10 +1,13 @@
-// The network in which the fuzzer and its nodes run. Messages that name an address make a node dial it, and a mutation can name any
-// address. So they run in a network namespace that has no route out:
+// The network in which the fuzzer and its nodes run. Messages that name an address make a node dial
+// it, and a mutation can name any address. So they run in a network namespace that has no route
+// out:
 //
 //   10.9.0.0/24       the local network: the nodes, the router and near peers
-//   198.51.100.0/24   far peers: routed to loopback, but no network of the machine, so that nodes treat them as the internet
+//   198.51.100.0/24   far peers: routed to loopback, but no network of the machine, so that nodes
+//                     treat them as the internet
 //
-// With `--loopback` everything is on loopback, messages with addresses are not mutated, and they name only ports that the fuzzer holds.
+// With `--loopback` everything is on loopback, messages with addresses are not mutated, and they
+// name only ports that the fuzzer holds.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { networkInterfaces } from 'node:os'
 import { fail } from '../support/parts.ts'
@@ -16,7 +19,10 @@ export interface Place {
   readonly host: string
   /** The address of a peer or client. In a namespace, every fourth one is in the local network. */
   hostOf(number: number): string
-  /** Changes an address of the machine, so that the nodes look for a router and ask to be dialled back again. */
+  /**
+   * Changes an address of the machine, so that the nodes look for a router and ask to be dialled
+   * back again.
+   */
   move(): void
 }
 
@@ -31,7 +37,10 @@ export const ROUTER = '10.9.0.1'
 const HOST = '10.9.0.2'
 const INSIDE = 'HALLEY_FUZZ_INSIDE'
 
-/** Restarts this program in a new namespace, and returns that namespace there. Fails if the system allows none. */
+/**
+ * Restarts this program in a new namespace, and returns that namespace there. Fails if the system
+ * allows none.
+ */
 export function seal(): Place {
   if (process.env[INSIDE] !== undefined) return furnish()
   const unshare = ['unshare', '--user', '--map-root-user', '--net']

@@ -1,4 +1,5 @@
-// Fuzzes one node, in rounds. In a round all protocols talk at the same time, because some make the node ask questions in others.
+// Fuzzes one node, in rounds. In a round all protocols talk at the same time, because some make the
+// node ask questions in others.
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { steadyMs } from '@halley/clock'
@@ -132,7 +133,8 @@ async function rounds(
   do await play(() => true)
   while (steadyMs() - start < ms)
   for (let extra = 0; missing().length > 0;) {
-    // Members name nodes that do not exist. While the node waits for those, it finds no key free, so its tracker only reports errors.
+    // Members name nodes that do not exist. While the node waits for those, it finds no key free,
+    // so its tracker only reports errors.
     if (steadyMs() - start > MEETING_MS) extra++
     const listed = missing().map(({ name, mark }) => `${name} (${mark})`)
     if (extra > EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed.join(', ')}`)
@@ -150,7 +152,10 @@ async function pulse(session: Session, target: Target): Promise<never> {
   }
 }
 
-/** Gives each protocol its turns, while it is wanted. Until `end`, the quick ones continue while they wait for the slow ones. */
+/**
+ * Gives each protocol its turns, while it is wanted. Until `end`, the quick ones continue while
+ * they wait for the slow ones.
+ */
 async function round(
   session: Session,
   protocols: ReadonlyMap<string, Protocol>,

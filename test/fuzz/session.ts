@@ -1,5 +1,5 @@
-// What the protocols of one node's run share: the random numbers, the journal of the last messages, and the coverage marks that were
-// reached.
+// What the protocols of one node's run share: the random numbers, the journal of the last messages,
+// and the coverage marks that were reached.
 import { once } from 'node:events'
 import { inspect } from 'node:util'
 import { createPrng, type Prng } from '@halley/model'
@@ -28,7 +28,8 @@ export interface Protocol {
   /** Flags that the node needs. */
   readonly flags?: readonly string[]
   /**
-   * Coverage marks: responses that the node gives only after a message has passed its first checks. A run fails unless it reaches them all.
+   * Coverage marks: responses that the node gives only after a message has passed its first checks.
+   * A run fails unless it reaches them all.
    */
   readonly marks: readonly string[]
   /** Another protocol, without which the node does not say all of these. */
@@ -79,7 +80,10 @@ export class Session {
     return createPrng(`${this.seed}/${this.setup.name}/${name}`)
   }
 
-  /** Runs a conversation, and closes what it has opened. Each has its own random numbers, so that their order does not matter. */
+  /**
+   * Runs a conversation, and closes what it has opened. Each has its own random numbers, so that
+   * their order does not matter.
+   */
   async turn(protocol: string, name: string, talk: (turn: Turn) => Promise<void>): Promise<void> {
     const ends: (() => void)[] = []
     const session = this
@@ -120,8 +124,8 @@ export class Session {
   }
 
   /**
-   * The node has answered one more health check. Waits are counted in these beats rather than in milliseconds, so they stretch when the
-   * machine is busy.
+   * The node has answered one more health check. Waits are counted in these beats rather than in
+   * milliseconds, so they stretch when the machine is busy.
    */
   beat(): void {
     const due = this.#waits.get(++this.#beats) ?? []

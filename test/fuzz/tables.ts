@@ -1,6 +1,6 @@
-// `npm run fuzz:tables`: damages data files, and gives them to the readers of churn traces and of round
-// trips, in every format, and of `halley call --each`. Each has to return valid values, or an error that
-// names the file. A seed repeats a run exactly.
+// `npm run fuzz:tables`: damages data files, and gives them to the readers of churn traces and of
+// round trips, in every format, and of `halley call --each`. Each has to return valid values, or an
+// error that names the file. A seed repeats a run exactly.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -74,7 +74,10 @@ const { values: options } = parseArgs({
 })
 const random = createPrng(options.seed)
 
-/** Now and then a piece is repeated many times, so that a pattern that backtracks makes the run hang. */
+/**
+ * Now and then a piece is repeated many times, so that a pattern that backtracks makes the run
+ * hang.
+ */
 function damaged(sample: string): string {
   const at = random.below(sample.length + 1)
   const piece = random.pick(PIECES).repeat(random.chance(0.02) ? 500 : 1)

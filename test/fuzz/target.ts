@@ -1,5 +1,5 @@
-// The node under test, as a process of its own, and the verdict on it: it stays up, logs no internal error, keeps its memory bounded, and
-// still answers a put and a get.
+// The node under test, as a process of its own, and the verdict on it: it stays up, logs no
+// internal error, keeps its memory bounded, and still answers a put and a get.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -35,9 +35,15 @@ export const TOKENS = {
   operate: '4'.repeat(32)
 } as const
 
-/** Heap and buffers of the main thread, without garbage. A node with a sandbox begins with 100 MB, and its caches may take as much again. */
+/**
+ * Heap and buffers of the main thread, without garbage. A node with a sandbox begins with 100 MB,
+ * and its caches may take as much again.
+ */
 const LIVE_MB = 200
-/** The whole process at its peak. The rest is garbage, V8's young generation (134 MB), the sandbox's thread, and Node.js itself. */
+/**
+ * The whole process at its peak. The rest is garbage, V8's young generation (134 MB), the sandbox's
+ * thread, and Node.js itself.
+ */
 const RESIDENT_MB = 700
 /** How long a node may take to serve again on a busy machine. */
 const RECOVERY_MS = 120_000
@@ -168,7 +174,10 @@ export async function checkPulse(node: Target): Promise<void> {
   await patiently('a health check', () => ask(node, 'GET', '/healthz'))
 }
 
-/** Repeats requests until they succeed, since the node may still be busy with what the fuzzer has sent. */
+/**
+ * Repeats requests until they succeed, since the node may still be busy with what the fuzzer has
+ * sent.
+ */
 async function patiently<T>(what: string, attempt: (number: number) => Promise<T>): Promise<T> {
   const end = steadyMs() + RECOVERY_MS
   for (let number = 0; ; number++) {

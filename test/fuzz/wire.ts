@@ -1,5 +1,5 @@
-// The fuzzer's end of a connection, a stream or a UDP socket. It records what is sent, and waits only briefly for answers, because a node
-// may ignore an odd message.
+// The fuzzer's end of a connection, a stream or a UDP socket. It records what is sent, and waits
+// only briefly for answers, because a node may ignore an odd message.
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
@@ -10,7 +10,9 @@ import { json, rarelyDamaged } from './odd.ts'
 import type { Turn } from './session.ts'
 import type { Target } from './target.ts'
 
-/** The node has closed the connection or does not answer. That ends a turn, and is not a failure. */
+/**
+ * The node has closed the connection or does not answer. That ends a turn, and is not a failure.
+ */
 export class Gone extends Error {}
 
 /** For calls of libp2p, which reject with many different errors when the node hangs up. */
@@ -23,7 +25,10 @@ export interface Endpoint {
   readonly port: number
 }
 
-/** How long to wait for an answer, and for the several round trips of a handshake, in beats (session.ts). */
+/**
+ * How long to wait for an answer, and for the several round trips of a handshake, in beats
+ * (session.ts).
+ */
 const ANSWER_BEATS = 10
 export const HANDSHAKE_BEATS = 50
 
@@ -116,7 +121,10 @@ export class Wire {
     this.write(Buffer.concat([varint(bytes.length), bytes]), shown)
   }
 
-  /** Writes the bytes prefixed with their length in four bytes, as greetings and the node protocol do. */
+  /**
+   * Writes the bytes prefixed with their length in four bytes, as greetings and the node protocol
+   * do.
+   */
   writeFrame(bytes: Uint8Array, shown: unknown = bytes): void {
     const length = Buffer.alloc(4)
     length.writeUInt32BE(bytes.length)

@@ -2,7 +2,10 @@
 import type { Command } from 'commander'
 import { createProgram } from '../../packages/tools/cli/src/program.ts'
 
-/** The commands by name. One with commands of its own, such as `lab`, is followed by these: `lab run`. */
+/**
+ * The commands by name. One with commands of its own, such as `lab`, is followed by these:
+ * `lab run`.
+ */
 export function commandsOf(
   parent: Command,
   prefix = ''

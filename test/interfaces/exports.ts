@@ -1,4 +1,5 @@
-// Describes the exports of each entry point as a reader needs them: with their signatures and doc comments. pages/library.ts lays them out.
+// Describes the exports of each entry point as a reader needs them: with their signatures and doc
+// comments. pages/library.ts lays them out.
 import {
   type Checker,
   type Symbol as Sign,
@@ -107,7 +108,10 @@ function signaturesOf(
   )
 }
 
-/** Leaves out private members, and those of the language and of libraries, such as the `stack` of an error. */
+/**
+ * Leaves out private members, and those of the language and of libraries, such as the `stack` of an
+ * error.
+ */
 function isPublic({ name, declarations }: Sign): boolean {
   return (
     !/#|^_|^prototype$/.test(name) &&

@@ -1,5 +1,5 @@
-// Surveys the HTTP interface by querying a running gateway: its routes, with the queries, headers and bodies that they accept, and its
-// metrics.
+// Surveys the HTTP interface by querying a running gateway: its routes, with the queries, headers
+// and bodies that they accept, and its metrics.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
 import { BittorrentCounts, metricsOf } from '../../packages/applications/bittorrent/src/counts.ts'
@@ -111,7 +111,10 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
   }
 }
 
-/** The property names of a successful JSON answer. Their types are covered by the library's part of the report. */
+/**
+ * The property names of a successful JSON answer. Their types are covered by the library's part of
+ * the report.
+ */
 function answerLines(name: string, text: string): string[] {
   if (!text.startsWith('{') || text.startsWith('{"error"')) return []
   return Object.entries(JSON.parse(text)).map(

@@ -67,7 +67,8 @@ describe('reference pages', () => {
   const sitePages = makeSitePages(surveyed)
 
   it('cut no type short', () => {
-    // Three dots are no omission in a rest parameter, `...args`, or in a command's usage, `[keys...]`.
+    // Three dots are no omission in a rest parameter, `...args`, or in a command's usage,
+    // `[keys...]`.
     const omissions = [...pages, ...sitePages].flatMap(
       ({ text }) => text.match(/(?<!\w)\.\.\.(?![\w[]).*/g) ?? []
     )

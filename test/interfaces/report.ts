@@ -1,5 +1,6 @@
-// Builds the interface report: one line for everything that programs, operators and objects may depend on,
-// extracted from the code. It is committed, so that the diff of a change shows what it does to them.
+// Builds the interface report: one line for everything that programs, operators and objects may
+// depend on, extracted from the code. It is committed, so that the diff of a change shows what it
+// does to them.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statusOf } from '@halley/gateway'
@@ -38,7 +39,8 @@ export async function makeReport({ declared, gateway }: Survey): Promise<string>
 }
 
 /**
- * Error codes that are thrown but not declared in a type. Like all codes that HTTP clients never see, they have status 500 in the report.
+ * Error codes that are thrown but not declared in a type. Like all codes that HTTP clients never
+ * see, they have status 500 in the report.
  */
 function thrownCodes(): string[] {
   return globSync('packages/*/*/src/**/*.ts', { cwd: ROOT }).flatMap((path) => {

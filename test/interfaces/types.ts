@@ -5,7 +5,8 @@
 //   halley GetOptions.pin?: string                  a member that may be absent
 //   halley PutOptions.value!: Value                 `!`: one that callers must supply
 //
-// A type that is not exported has no name that anybody could use, so its members are listed where it is used.
+// A type that is not exported has no name that anybody could use, so its members are listed where
+// it is used.
 import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { type FunctionTypeNode, SyntaxKind, type TypeParameterDeclaration } from 'typescript/ast'
@@ -22,7 +23,10 @@ import { describeExport, type Export } from './exports.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** These entry points have their packages' names in the report. A type that several export is listed under the first. */
+/**
+ * These entry points have their packages' names in the report. A type that several export is listed
+ * under the first.
+ */
 const FIRST_NAMES: Readonly<Record<string, string>> = {
   '.': 'halley',
   './client': '@halley/client',
@@ -31,7 +35,10 @@ const FIRST_NAMES: Readonly<Record<string, string>> = {
   './sandbox': '@halley/sandbox'
 }
 
-/** Every module in the `exports` of package.json: its name in the report, the declarations that programs get for it, and its specifier. */
+/**
+ * Every module in the `exports` of package.json: its name in the report, the declarations that
+ * programs get for it, and its specifier.
+ */
 function entryPoints(): (readonly [name: string, path: string, specifier: string])[] {
   const { name, exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   return [...new Set([...Object.keys(FIRST_NAMES), ...Object.keys(exports)])]
@@ -158,7 +165,10 @@ class Walk {
   readonly #checker: Checker
   readonly #exported: readonly Exported[]
   readonly #names: ReadonlyMap<number, string>
-  /** The members of each exported union. The compiler flattens nested unions, so only its members reveal it inside a larger one. */
+  /**
+   * The members of each exported union. The compiler flattens nested unions, so only its members
+   * reveal it inside a larger one.
+   */
   readonly #unions: readonly (Exported & { readonly parts: ReadonlySet<number> })[]
   readonly #texts = new Map<string, Set<string>>()
   readonly #marks = new Map<string, '?' | '!'>()
@@ -232,7 +242,10 @@ class Walk {
     return node && this.#checker.getTypeFromTypeNode(node)
   }
 
-  /** Lists the members of a type under its path. @returns the remaining description of the type itself */
+  /**
+   * Lists the members of a type under its path.
+   * @returns the remaining description of the type itself
+   */
   #open(type: Type, place: Place): string {
     if (type.isUnionType()) return this.#union(type.getTypes(), place)
     if (type.isIntersectionType()) {
@@ -287,7 +300,8 @@ class Walk {
     ] as const)
       for (const signature of this.#checker.getSignaturesOfType(type, kind)) {
         isFunction = true
-        // The direction reverses for arguments: a callback that callers supply receives its arguments.
+        // The direction reverses for arguments: a callback that callers supply receives its
+        // arguments.
         const taken = place.taken !== true
         const declaration = this.#checker.signatureToSignatureDeclaration(
           signature,

@@ -18,7 +18,10 @@ import {
 } from '@halley/mainline'
 import { until } from '../support/wait.ts'
 
-/** The error of a gateway whose nodes did not answer in time (BEP 5). Like a lost packet, it makes a client ask again. */
+/**
+ * The error of a gateway whose nodes did not answer in time (BEP 5). Like a lost packet, it makes a
+ * client ask again.
+ */
 const SERVER_ERROR = 202
 
 /** The gateway's id in the DHT. */

@@ -1,4 +1,5 @@
-// The BitTorrent clients, and how each is started: at a machine of its own, with the first DHT node, and without all other ways to find peers.
+// The BitTorrent clients, and how each is started: at a machine of its own, with the first DHT
+// node, and without all other ways to find peers.
 //
 // webtorrent runs in a browser (webtorrent.ts).
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -36,9 +37,15 @@ export interface ForeignClient extends Need {
   readonly findsOnly?: true
   /** The ways in which it can find peers. Default: all. */
   readonly ways?: readonly Way[]
-  /** Known faults of the client, by way. It then need not download the file, but still has to announce itself. */
+  /**
+   * Known faults of the client, by way. It then need not download the file, but still has to
+   * announce itself.
+   */
   readonly faults?: Partial<Record<Way, string>>
-  /** Whether it asks a UDP tracker by IPv6 alone if it can. It then cannot be told of an IPv4 seeder (BEP 15). */
+  /**
+   * Whether it asks a UDP tracker by IPv6 alone if it can. It then cannot be told of an IPv4 seeder
+   * (BEP 15).
+   */
   readonly prefersUdp6?: true
   start(start: Start): ChildProcess
 }
@@ -93,7 +100,8 @@ export const TRANSMISSION: ForeignClient = {
       join(own, 'settings.json'),
       JSON.stringify({ 'lpd-enabled': false, 'utp-enabled': false })
     )
-    // Transmission needs ten DHT nodes before it announces anything. It would take minutes to find them from a single one.
+    // Transmission needs ten DHT nodes before it announces anything. It would take minutes to find
+    // them from a single one.
     const nodes = gateways
       .map((gateway) => gateway.split(':'))
       .map(([ip, number]) => compactOf({ ip: ip!, port: Number(number) }))
@@ -116,7 +124,8 @@ const CLIENTS: readonly ForeignClient[] = [
   TRANSMISSION,
   {
     name: 'rtorrent',
-    // libtorrent 0.13.8 reads the length prefix `6:` of each address as a part of the address. Later versions do not.
+    // libtorrent 0.13.8 reads the length prefix `6:` of each address as a part of the address.
+    // Later versions do not.
     faults: { dht: 'it misreads the peers that the DHT gives it' },
     prefersUdp6: true,
     probe: ['sh', '-c', 'command -v rtorrent && command -v script'],

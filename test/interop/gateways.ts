@@ -1,4 +1,5 @@
-// Three Halley nodes. Each is a tracker by IPv4 and IPv6, and four Mainline nodes: Transmission announces nothing before it knows ten.
+// Three Halley nodes. Each is a tracker by IPv4 and IPv6, and four Mainline nodes: Transmission
+// announces nothing before it knows ten.
 import { type Bittorrent, startBittorrent } from '@halley/bittorrent'
 import { createNode, type HalleyNode } from 'halley'
 import { type Internet, ip4, ip6 } from '../support/internet.ts'

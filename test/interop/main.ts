@@ -1,12 +1,14 @@
-// `npm run interop`: tests installed clients of other protocols against a Halley network of three nodes. Each part runs in a simulated
-// Internet of its own (../support/internet.ts), so the clients cannot reach the real one, and the parts can run side by side.
+// `npm run interop`: tests installed clients of other protocols against a Halley network of three
+// nodes. Each part runs in a simulated Internet of its own (../support/internet.ts), so the clients
+// cannot reach the real one, and the parts can run side by side.
 //
 //   npm run interop                              all parts
 //   npm run interop -- topics                    one part
 //   npm run interop -- archive 1000              with a folder of 1,000 MB for restic
 //   npm run interop -- bittorrent rtorrent udp   only these clients, in these ways
 //
-// A part ends with exit code 1 if it fails, or cannot run because a client is missing or the machine allows no namespace.
+// A part ends with exit code 1 if it fails, or cannot run because a client is missing or the
+// machine allows no namespace.
 import { enterInternet, Internet, isInside } from '../support/internet.ts'
 import {
   fail,

@@ -1,4 +1,5 @@
-// The BitTorrent set-ups of the manual, word for word: one gateway on a rented server, and unmodified clients at public addresses.
+// The BitTorrent set-ups of the manual, word for word: one gateway on a rented server, and
+// unmodified clients at public addresses.
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -51,7 +52,10 @@ export async function runManual(internet: Internet): Promise<void> {
   )
 }
 
-/** Transmission announces nothing before it knows ten nodes, so these have to learn of each other. One of them has the file. */
+/**
+ * Transmission announces nothing before it knows ten nodes, so these have to learn of each other.
+ * One of them has the file.
+ */
 export async function runTransmissions(internet: Internet): Promise<void> {
   const world = await World.create(internet)
   for (const [name, page] of Object.entries(PAGES))
@@ -79,7 +83,9 @@ async function seedOfOtherVersion(setUp: SetUp, through: string): Promise<void> 
   ])
 }
 
-/** libtorrent asks for 200 peers, and would get none if the answer were too large for the tunnel. */
+/**
+ * libtorrent asks for 200 peers, and would get none if the answer were too large for the tunnel.
+ */
 async function crowdBehindTunnel(setUp: SetUp): Promise<void> {
   const torrent = makeTorrent('file', [], `udp://${SERVER_NAME}:6969`)
   const ip = ip6(HOSTS.seeder)

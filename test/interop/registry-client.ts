@@ -1,4 +1,5 @@
-// A client made of the package bittorrent-dht: it announces a port, and prints the peers that it finds.
+// A client made of the package bittorrent-dht: it announces a port, and prints the peers that it
+// finds.
 //
 //   node test/interop/registry-client.ts INFO_HASH HOST:PORT GATEWAY
 import type { EventEmitter } from 'node:events'

@@ -1,8 +1,10 @@
-// Each row is one BitTorrent client that finds one seeder in one way: by the DHT, or by a tracker over HTTP or UDP. The seeder (seeder.ts)
-// is announced at the first gateway, and must be found at the second one. Then the client starts, which knows the third gateway only. So
-// everything that it finds has passed through the network.
+// Each row is one BitTorrent client that finds one seeder in one way: by the DHT, or by a tracker
+// over HTTP or UDP. The seeder (seeder.ts) is announced at the first gateway, and must be found at
+// the second one. Then the client starts, which knows the third gateway only. So everything that it
+// finds has passed through the network.
 //
-// The client's machine and the tracker's name have both versions of IP, and the seeder has only IPv4.
+// The client's machine and the tracker's name have both versions of IP, and the seeder has only
+// IPv4.
 import { setTimeout as delay } from 'node:timers/promises'
 import { WRITE_RATE } from '../../packages/applications/bittorrent/src/ledger/limits.ts'
 import { type Internet, ip4, ip6, type Machine } from '../support/internet.ts'
@@ -32,14 +34,18 @@ const SEEDER_PORT = 7_000
 /** The hosts before this one belong to the gateways and the seeder. */
 const FIRST_HOST = 40
 
-/** Runs all rows at the same time, because clients mostly wait. @throws Error if a client has not done all that it should */
+/**
+ * Runs all rows at the same time, because clients mostly wait.
+ * @throws Error if a client has not done all that it should
+ */
 export async function runRows(
   internet: Internet,
   network: Network,
   choices: readonly Choice[]
 ): Promise<void> {
   addHosts(internet, [SEEDER_HOST])
-  // Making a machine blocks this process, in which the gateways run. So all are made before any client starts.
+  // Making a machine blocks this process, in which the gateways run. So all are made before any
+  // client starts.
   const machines: Machine[] = []
   for (const [at, { client, way }] of choices.entries())
     machines.push(await internet.server(`${client.name} by ${way}`, FIRST_HOST + at, [4, 6]))
@@ -67,7 +73,8 @@ async function runRow(
   const trackers = way === 'udp' && client.prefersUdp6 ? network.trackers : network.named
   const url = `${way}://${trackers[2]}/announce`
   const seederIp = ip4(SEEDER_HOST)
-  // The clients of the other rows are DHT nodes too, and rtorrent announces itself only to the three nearest nodes. One has to be a gateway.
+  // The clients of the other rows are DHT nodes too, and rtorrent announces itself only to the
+  // three nearest nodes. One has to be a gateway.
   const near = way === 'dht' ? await idOf(three, seederIp) : undefined
   const torrent = makeTorrent(
     `${client.name}-${way}`,

@@ -1,5 +1,5 @@
-// A minimal seeder (BEP 3). It serves one torrent to all who connect, and connects to nobody. It is not a DHT node, so clients cannot
-// learn of other peers from it.
+// A minimal seeder (BEP 3). It serves one torrent to all who connect, and connects to nobody. It is
+// not a DHT node, so clients cannot learn of other peers from it.
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
 import { PIECE_BYTES, type Torrent } from './torrent.ts'

@@ -1,7 +1,8 @@
-// Two pages in Chromium, each at another gateway, exchange a file with the `webtorrent` package. They are given no STUN server.
+// Two pages in Chromium, each at another gateway, exchange a file with the `webtorrent` package.
+// They are given no STUN server.
 //
-// The package needs 177 others, some of them native, but its bundle for browsers needs none. So only that is fetched, and the
-// variable WEBTORRENT names it.
+// The package needs 177 others, some of them native, but its bundle for browsers needs none. So
+// only that is fetched, and the variable WEBTORRENT names it.
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

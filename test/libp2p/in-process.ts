@@ -1,4 +1,5 @@
-// A libp2p transport without sockets, for addresses such as /memory/a. It stands for the transports that programs bring.
+// A libp2p transport without sockets, for addresses such as /memory/a. It stands for the transports
+// that programs bring.
 import {
   type Listener,
   type ListenerEvents,

@@ -1,4 +1,5 @@
-// What a visiting node loads, and when. Each test runs a program that imports the library's entry, and records its modules.
+// What a visiting node loads, and when. Each test runs a program that imports the library's entry,
+// and records its modules.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { type TestContext, test } from 'node:test'
@@ -6,7 +7,10 @@ import { promisify } from 'node:util'
 import type { HalleyNode } from 'halley'
 import { startNode } from './nodes.ts'
 
-/** The heavy parts of a node, by the URLs of their modules. The formats of Raft's messages and of the sandbox's values are not among them. */
+/**
+ * The heavy parts of a node, by the URLs of their modules. The formats of Raft's messages and of
+ * the sandbox's values are not among them.
+ */
 const PARTS = {
   raft: /\/order\/src\/(?:order|raft\/(?:raft|log|leader))\.ts$/,
   sandbox: /\/sandbox\/src\/(?:machine|pool|wasm)\/|quickjs/,
@@ -18,8 +22,8 @@ const PARTS = {
 const OPTIONS = { n: 1, r: 1, w: 1 }
 
 /**
- * Runs the body of an async function, which has `node`, a visiting node of the home, and `events`, its log. While `missing` is a string, modules
- * whose names end with it cannot be loaded.
+ * Runs the body of an async function, which has `node`, a visiting node of the home, and `events`,
+ * its log. While `missing` is a string, modules whose names end with it cannot be loaded.
  * @returns what the body returns, and the parts that were loaded until the node had stopped
  */
 async function visit(

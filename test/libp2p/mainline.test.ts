@@ -1,4 +1,5 @@
-// Swarms and torrents through a Mainline that consists of one gateway, on loopback. test/nat/mainline.ts has routers and libtorrent.
+// Swarms and torrents through a Mainline that consists of one gateway, on loopback.
+// test/nat/mainline.ts has routers and libtorrent.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

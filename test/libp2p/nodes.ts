@@ -1,4 +1,5 @@
-// Halley nodes and plain libp2p nodes on loopback, each running until the end of its test, and a small protocol between them.
+// Halley nodes and plain libp2p nodes on loopback, each running until the end of its test, and a
+// small protocol between them.
 import type { TestContext } from 'node:test'
 import { noise } from '@chainsafe/libp2p-noise'
 import type { DialTarget, Libp2p, ServiceMap, Stream } from '@libp2p/interface'

@@ -1,4 +1,5 @@
-// Addresses that parse as text, but that libp2p cannot store or must not dial, in the messages that carry them as text.
+// Addresses that parse as text, but that libp2p cannot store or must not dial, in the messages that
+// carry them as text.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeFrames } from '../../packages/dht/network/src/links/frames.ts'

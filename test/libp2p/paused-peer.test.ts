@@ -1,4 +1,5 @@
-// A program sends its last bytes to a peer whose process is paused, closes the stream, and stops its node.
+// A program sends its last bytes to a peer whose process is paused, closes the stream, and stops
+// its node.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// One list of tests, which a stock libp2p node and the libp2p of a Halley node both have to pass. Their peers are stock nodes.
+// One list of tests, which a stock libp2p node and the libp2p of a Halley node both have to pass.
+// Their peers are stock nodes.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'

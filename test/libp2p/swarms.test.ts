@@ -1,5 +1,5 @@
-// The sockets of `topics.join` between real nodes. packages/measuring/testing/test/swarms.test.ts has the choice of peers, and
-// test/nat/swarms.ts has routers and slow lines.
+// The sockets of `topics.join` between real nodes. packages/measuring/testing/test/swarms.test.ts
+// has the choice of peers, and test/nat/swarms.ts has routers and slow lines.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -182,7 +182,8 @@ test('peers that have only a relay get a working socket', async (t) => {
 
 test('a socket moves from a relay to a direct connection in the middle of a transfer', async (t) => {
   const { home, ann } = await start(t, { relayBytes: 200_000 }, { listen: [] })
-  // This node names only an address at which nobody listens, so the test alone knows the direct route.
+  // This node names only an address at which nobody listens, so the test alone knows the direct
+  // route.
   const ben = await startNode(t, {
     n: 1,
     visitor: true,

@@ -4,7 +4,10 @@ import type { TestContext } from 'node:test'
 import { check, type Result, summarize } from './check.ts'
 import { drawWorld, type World } from './histories.ts'
 
-/** A few histories that reach every outcome. If the generator changes, `npm run merges` names others. */
+/**
+ * A few histories that reach every outcome. If the generator changes, `npm run merges` names
+ * others.
+ */
 export const SAMPLE = [
   drawWorld(1, [2, 4, 12, 16, 34, 44, 46]),
   drawWorld(2, [0, 41]),

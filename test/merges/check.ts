@@ -1,4 +1,5 @@
-// Checks the histories of a world against the model and the ledger, and describes and shrinks failures.
+// Checks the histories of a world against the model and the ledger, and describes and shrinks
+// failures.
 import { inspect } from 'node:util'
 import { compare, OUTCOMES, type Outcome, type Verdict } from './compare.ts'
 import type { History, World } from './histories.ts'
@@ -36,7 +37,9 @@ export async function check(world: World): Promise<Result[]> {
   })
 }
 
-/** Drops steps for as long as the history fails. Each round tries all steps at once, in one network. */
+/**
+ * Drops steps for as long as the history fails. Each round tries all steps at once, in one network.
+ */
 export async function shrink(world: World, failed: Result): Promise<Result> {
   const { history } = failed
   const without = (from: number, count: number) => ({

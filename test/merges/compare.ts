@@ -81,7 +81,9 @@ function compareObject(first: Code, trace: readonly Entry[], outcomes: Set<Outco
   for (const [at, entry] of trace.entries()) {
     const now = { step: at + 1, beat: entry.beat }
     const expected: (Seen | string)[] = []
-    /** Merges the siblings, runs the timers that are due by then, and merges what they have changed. */
+    /**
+     * Merges the siblings, runs the timers that are due by then, and merges what they have changed.
+     */
     const calm = (copy: Copy, offset: number): Copy[] =>
       settle(copy, now.beat, applied)
         .flatMap((settled) => runTimers(settled, timeOf(now.beat, offset), now))
@@ -146,7 +148,10 @@ function withOnce(version: Version, { timers }: SeenVersion): Version {
   return { ...version, timers: withTimer(version.timers, 'once', timers.once) }
 }
 
-/** @returns the indexes of the expected versions in the order of the get, or undefined if they differ */
+/**
+ * @returns the indexes of the expected versions in the order of the get, or undefined if they
+ *   differ
+ */
 function orderOf(expected: Seen, seen: Seen): number[] | undefined {
   if (expected.isConflict !== seen.isConflict || expected.versions.length !== seen.versions.length)
     return undefined

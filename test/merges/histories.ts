@@ -34,8 +34,9 @@ const HISTORIES = 60
 const ROUNDS = 3
 
 /**
- * Every third seed has three sites. Every fourth of the others has classes, whose Raft groups slow the
- * network down. With three sites, no side would have a majority, and their calls would outlast a beat.
+ * Every third seed has three sites. Every fourth of the others has classes, whose Raft groups slow
+ * the network down. With three sites, no side would have a majority, and their calls would outlast
+ * a beat.
  * @param numbers the histories to draw. Each depends only on the seed and its number
  */
 export function drawWorld(seed: number, numbers = [...Array(HISTORIES).keys()]): World {

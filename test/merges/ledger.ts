@@ -1,5 +1,5 @@
-// Checks that no acknowledged write is missing from both the value and the siblings. It does not use
-// the model, so it also holds if the model and the product share a mistake.
+// Checks that no acknowledged write is missing from both the value and the siblings. It does not
+// use the model, so it also holds if the model and the product share a mistake.
 import type { History } from './histories.ts'
 import { beatOf, type Request, type Seen, type SeenVersion } from './model/terms.ts'
 import type { Entry } from './network.ts'

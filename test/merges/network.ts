@@ -59,7 +59,8 @@ export async function runWorld({ seed, beats, histories }: World): Promise<Entry
     }
     if (sides.length < previous.sides.length) {
       network.heal()
-      // Nodes that returned together could form a quorum, and run their timers before they meet the rest.
+      // Nodes that returned together could form a quorum, and run their timers before they meet the
+      // rest.
       for (const node of nodesOf(previous.sides[previous.down ?? -1] ?? [])) {
         await network.advance(NOTICE_MS / 2)
         node.restart()
@@ -128,7 +129,10 @@ class Client {
     await this.look(node, beat, side, request.do === 'restore')
   }
 
-  /** @param mayTick whether an overdue timer may replace a version between the get and the inspection */
+  /**
+   * @param mayTick whether an overdue timer may replace a version between the get and the
+   *   inspection
+   */
   async look(node: TestNode, beat: number, side: number, mayTick = false): Promise<void> {
     try {
       this.trace.push({ beat, is: 'seen', side, seen: await this.#get(node, mayTick) })

@@ -1,4 +1,5 @@
-// The text of the objects and classes that histories run. model/versions.ts does the same by itself.
+// The text of the objects and classes that histories run. model/versions.ts does the same by
+// itself.
 import { BEAT_MS, type Code, FAR } from './model/terms.ts'
 
 export function sourceOf(code: Code): string {

@@ -1,5 +1,6 @@
-// `npm run model`: verifies the Promela models in this folder with spin, exhaustively. Then it removes each of a model's safeguards in turn.
-// Spin has to find a counterexample without it, which shows that the model can fail.
+// `npm run model`: verifies the Promela models in this folder with spin, exhaustively. Then it
+// removes each of a model's safeguards in turn. Spin has to find a counterexample without it, which
+// shows that the model can fail.
 //
 //   npm run model                                  all models
 //   npm run model -- reconfiguration               only this one

@@ -1,5 +1,6 @@
-// The application that a cluster serves for a month. Every beat does the same work under new keys, and everything that it creates ends within four
-// days, so the cluster has no reason to grow. The ledger notes what the cluster has acknowledged.
+// The application that a cluster serves for a month. Every beat does the same work under new keys,
+// and everything that it creates ends within four days, so the cluster has no reason to grow. The
+// ledger notes what the cluster has acknowledged.
 import type { Prng } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { TestNetwork, TestNode } from '../../packages/measuring/testing/src/index.ts'
@@ -20,7 +21,8 @@ export const VALUE_BYTES = 100
 
 export const WEBHOOKS = { mail: { receive: () => {} } }
 
-// The timers have no jitter, which would keep the Raft groups awake, and so double the cost of a shift.
+// The timers have no jitter, which would keep the Raft groups awake, and so double the cost of a
+// shift.
 const NEXT_STAGE = `{ at: Date.now() + ${STAGE} }`
 
 const REMINDER = `export default {
@@ -32,7 +34,8 @@ const REMINDER = `export default {
 const IMPORTS = "import { comet, indexes } from 'halley-dht/object'"
 
 const CLASSES = {
-  // Ordered, and never deleted. It takes calls, and messages from tickets. One instance has a repeating timer.
+  // Ordered, and never deleted. It takes calls, and messages from tickets. One instance has a
+  // repeating timer.
   account: `${IMPORTS}
   export default class Account {
     static senders = { credit: ['ticket'] }
@@ -44,7 +47,8 @@ const CLASSES = {
     read() { return { calls: this.calls, credits: this.credits } }
     onTimer() { this.ticks++ }
   }`,
-  // Ordered and indexed. It stores a row, sends a message and a webhook, and deletes itself after two days.
+  // Ordered and indexed. It stores a row, sends a message and a webhook, and deletes itself after
+  // two days.
   ticket: `${IMPORTS}
   export default class Ticket {
     static indexes = indexes({ byAccount: { key: ['account'] } })
@@ -68,7 +72,8 @@ const CLASSES = {
   }`
 }
 
-// By default a run is kept for 30 days, so their number would still be rising at the end of the month.
+// By default a run is kept for 30 days, so their number would still be rising at the end of the
+// month.
 const WORKFLOW = `${IMPORTS}
 export const retention = '2d'
 export default async function delivery(account: string) {
@@ -236,7 +241,8 @@ export class Application {
   }
 
   async #ticket(node: TestNode, beat: number): Promise<void> {
-    // A group keeps a record for each receiver and each group that sends to it. With many receivers, those would take months to reach their number.
+    // A group keeps a record for each receiver and each group that sends to it. With many
+    // receivers, those would take months to reach their number.
     const account = '0'
     const ticket = (at: TestNode) => at.object<Ticket>('ticket', String(beat))
     const credits = async (at: TestNode) =>

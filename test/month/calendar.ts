@@ -1,10 +1,12 @@
-// The stages of the simulated month, and what befalls the cluster in each. A stage lasts two days, and is named by the day on which it begins.
+// The stages of the simulated month, and what befalls the cluster in each. A stage lasts two days,
+// and is named by the day on which it begins.
 //
 //   day   0   2   4   6   8   10  12  14  16  18  20  22  24  26  28
 //             └───── faults ───┘  └───┘   └─── faults ─┘      └───┘
 //                                 measured                    measured
 //
-// The first stage's keys are purged on day 9, and from then on the cluster should be steady. What grows without bound doubles between the measurements.
+// The first stage's keys are purged on day 9, and from then on the cluster should be steady. What
+// grows without bound doubles between the measurements.
 import type { TestNetwork, TestNode } from '../../packages/measuring/testing/src/index.ts'
 
 export const MINUTE = 60_000
@@ -30,7 +32,10 @@ export interface Fault {
   /** Is called some minutes later, or in the next stage if the fault `isLong`. */
   readonly end?: (network: TestNetwork) => void
   readonly isLong?: true
-  /** For how long after its beginning copies may move, by the monotonic clock, which skipped time does not advance. */
+  /**
+   * For how long after its beginning copies may move, by the monotonic clock, which skipped time
+   * does not advance.
+   */
   readonly settlingMs?: number
 }
 

@@ -1,12 +1,18 @@
-// Measures all tables in a node's memory without a list of them, so that a table which is added later cannot be forgotten.
+// Measures all tables in a node's memory without a list of them, so that a table which is added
+// later cannot be forgotten.
 //
-// The census follows every reference from the node's parts: properties, private fields, the entries of collections, the results of promises, and the variables of closures and
-// modules. JavaScript hides private fields and variables, so it asks V8's inspector for those. It sees neither the entries of a WeakMap, which end with
-// their keys, nor the local variables of an `async` function that waits.
+// The census follows every reference from the node's parts: properties, private fields, the entries
+// of collections, the results of promises, and the variables of closures and modules. JavaScript
+// hides private fields and variables, so it asks V8's inspector for those. It sees neither the
+// entries of a WeakMap, which end with their keys, nor the local variables of an `async` function
+// that waits.
 import { type Runtime, Session } from 'node:inspector'
 import { LruMap } from '@halley/model'
 
-/** The number of values in each table, at any depth. A table is named by the last two fields or variables on the way to it. */
+/**
+ * The number of values in each table, at any depth. A table is named by the last two fields or
+ * variables on the way to it.
+ */
 export type Census = ReadonlyMap<string, number>
 
 /** A text or a buffer counts as one more value for each of these. */
@@ -22,7 +28,9 @@ interface Visit {
   readonly weight: number
 }
 
-/** @param isOutside whether an object belongs to the surroundings, whose references are not followed */
+/**
+ * @param isOutside whether an object belongs to the surroundings, whose references are not followed
+ */
 export function takeCensus(
   roots: object,
   isOutside: (value: object) => boolean = () => false
@@ -32,11 +40,13 @@ export function takeCensus(
   const seen = new Set<object>([roots, globalThis, process])
   const isNew = (value: unknown): value is object =>
     isObject(value) && !seen.has(value) && !isOutside(value)
-  // Breadth first, so that an object which several tables share counts for the one that is nearest to the roots.
+  // Breadth first, so that an object which several tables share counts for the one that is nearest
+  // to the roots.
   const queue: Visit[] = [{ object: roots, path: [], weight: 1 }]
   for (const visit of queue) {
     const { object } = visit
-    // An LruMap has a limit, which a small load takes long to reach. So it counts as its average entry, which must not grow either.
+    // An LruMap has a limit, which a small load takes long to reach. So it counts as its average
+    // entry, which must not grow either.
     const weight = object instanceof LruMap ? visit.weight / Math.max(1, object.size) : visit.weight
     const members =
       typeof object === 'function'
@@ -130,7 +140,10 @@ class Inspector implements Disposable {
     )
   }
 
-  /** The variables that a function can read, except the global ones. Each is named after the function that declares it. */
+  /**
+   * The variables that a function can read, except the global ones. Each is named after the
+   * function that declares it.
+   */
   variablesOf(closure: object): Member[] {
     const [scopes = []] = this.internalOf(closure, '[[Scopes]]') as ArrayLike<Scope>[]
     const all = Array.from(scopes)

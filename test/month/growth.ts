@@ -3,7 +3,10 @@
 /** Figures by their names. A name has the form `unit: table`. */
 export type Figures = ReadonlyMap<string, number>
 
-/** A figure has levelled off if it grows by at most this factor, plus the noise of its unit. One that leaks doubles. */
+/**
+ * A figure has levelled off if it grows by at most this factor, plus the noise of its unit. One
+ * that leaks doubles.
+ */
 const FACTOR = 1.25
 
 const NOISE = {
@@ -15,7 +18,10 @@ const NOISE = {
 
 type Unit = keyof typeof NOISE
 
-/** Tables that are exempt. Each has a limit in its code, below which it still fills or swings under the month's small load. */
+/**
+ * Tables that are exempt. Each has a limit in its code, below which it still fills or swings under
+ * the month's small load.
+ */
 const BOUNDED: readonly string[] = [
   // The first argument of `memoize`.
   'memoize.results',
@@ -52,7 +58,8 @@ export function totalsOf(figures: Figures): string {
 }
 
 /**
- * Compares each figure's lowest value in the late stages with its highest in the early ones, so that a figure which only swings passes.
+ * Compares each figure's lowest value in the late stages with its highest in the early ones, so
+ * that a figure which only swings passes.
  *
  * @param late measured when the cluster was twice as old
  */

@@ -1,4 +1,5 @@
-// A class that leaks in every way that the census has to see. Its own module keeps the test runner's tables out of reach.
+// A class that leaks in every way that the census has to see. Its own module keeps the test
+// runner's tables out of reach.
 import { LruMap } from '@halley/model'
 
 const ofModule: number[] = []

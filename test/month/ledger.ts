@@ -1,4 +1,5 @@
-// What the cluster has acknowledged, and so what a read has to return: no write is lost, and nothing that was deleted or has expired returns.
+// What the cluster has acknowledged, and so what a read has to return: no write is lost, and
+// nothing that was deleted or has expired returns.
 import { inspect, isDeepStrictEqual } from 'node:util'
 import type { Prng } from '@halley/model'
 import { HalleyError } from 'halley'
@@ -7,7 +8,10 @@ import type { TestNode } from '../../packages/measuring/testing/src/index.ts'
 /** Reads something at a node. The result is undefined if it does not exist. */
 export type Read = (node: TestNode) => Promise<unknown>
 
-/** A read returns `value` from `since` to `until`, and nothing from `goneAt` on. At other times it may return anything. */
+/**
+ * A read returns `value` from `since` to `until`, and nothing from `goneAt` on. At other times it
+ * may return anything.
+ */
 export interface Life {
   readonly value: unknown
   readonly since?: number
@@ -21,7 +25,10 @@ type Audit = (node: TestNode) => Promise<string | undefined>
 const READS_AT_ONCE = 32
 
 export class Ledger {
-  /** Whether the cluster is free of faults, and has had time to recover from the last. Then no request may fail. */
+  /**
+   * Whether the cluster is free of faults, and has had time to recover from the last. Then no
+   * request may fail.
+   */
   isCalm = true
   readonly #now: () => number
   readonly #report: (finding: string) => void
@@ -59,12 +66,17 @@ export class Ledger {
     })
   }
 
-  /** A request that fails may still take effect, so its key has no known value from when it is sent. */
+  /**
+   * A request that fails may still take effect, so its key has no known value from when it is sent.
+   */
   forget(name: string): void {
     this.#audits.delete(name)
   }
 
-  /** Notes an attempt to add one to a count. An acknowledged attempt counts exactly once, and another at most once. */
+  /**
+   * Notes an attempt to add one to a count. An acknowledged attempt counts exactly once, and
+   * another at most once.
+   */
   count(name: string, read: (node: TestNode) => Promise<number>, isAcknowledged: boolean): void {
     const count = this.#counts.get(name) ?? { acknowledged: 0, attempted: 0 }
     this.#counts.set(name, count)

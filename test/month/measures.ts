@@ -10,7 +10,10 @@ import { addTo, type Figures } from './growth.ts'
 
 export type Assembly = Awaited<ReturnType<typeof assembleNetwork>>
 
-/** All that `halley health` holds against the cluster, also with `--check` and `--before-stop`. Its notices are about objects, and do not count. */
+/**
+ * All that `halley health` holds against the cluster, also with `--check` and `--before-stop`. Its
+ * notices are about objects, and do not count.
+ */
 export function complaintsOf(health: HealthView): string[] {
   const { beforeStop, copies, summary } = health
   const { failing, degraded, warnings, notes } = bySection(health)
@@ -19,7 +22,10 @@ export function complaintsOf(health: HealthView): string[] {
   return [...new Set(sentences.length > 0 || isCounted ? sentences : [summary])]
 }
 
-/** These count copies and members of groups that are moved or dropped, other than by the write itself or the purge. */
+/**
+ * These count copies and members of groups that are moved or dropped, other than by the write
+ * itself or the purge.
+ */
 const REPAIR_COUNTERS = [
   'transfers',
   'readRepairs',
@@ -72,12 +78,18 @@ export function diskOf({ simulation }: Assembly): Figures {
   return sizes
 }
 
-/** The letters that say what a key of the Raft groups holds (packages/ordered/order/src/disk/layout.ts), without the group's number. */
+/**
+ * The letters that say what a key of the Raft groups holds
+ * (packages/ordered/order/src/disk/layout.ts), without the group's number.
+ */
 function tableOf(key: string): string {
   return key.match(/^G.(d.|.)/s)?.[1] ?? key.slice(0, 1)
 }
 
-/** The classes of the simulator through which a node's callbacks reach the other nodes and the disks. */
+/**
+ * The classes of the simulator through which a node's callbacks reach the other nodes and the
+ * disks.
+ */
 const SIMULATOR = new Set(['World', 'Host', 'Disk', 'SimulatedOrderDisk', 'Time'])
 
 /** The cores, classes, topics, health checks and logs of the nodes that have never restarted. */
@@ -100,7 +112,10 @@ export function memoryOf({ network, simulation, nodeParts, logs, sandbox }: Asse
   return new Map([...census].map(([table, size]) => [`values in memory: ${table}`, size]))
 }
 
-/** `Deadlines` removes such entries only when they are half of all, so their number swings. Each counts as one value. */
+/**
+ * `Deadlines` removes such entries only when they are half of all, so their number swings. Each
+ * counts as one value.
+ */
 function isCancelled(value: object): boolean {
   return Object.getOwnPropertyDescriptor(value, 'cancelled')?.value === true
 }

@@ -1,8 +1,11 @@
-// Runs a cluster of the test network for a simulated month, and reports what ages badly. test/README.md says what is checked.
+// Runs a cluster of the test network for a simulated month, and reports what ages badly.
+// test/README.md says what is checked.
 //
-// An hour of five nodes takes seconds to simulate, mostly for heartbeats and health checks. So the cluster works in shifts, with all its background
-// work at the default intervals. Between two shifts all wall clocks are set forward, to the next shift or to the next timer of an object.
-// Lifetimes, timers and the grace time thus see the whole month, whereas intervals on the monotonic clock see little more than the shifts.
+// An hour of five nodes takes seconds to simulate, mostly for heartbeats and health checks. So the
+// cluster works in shifts, with all its background work at the default intervals. Between two
+// shifts all wall clocks are set forward, to the next shift or to the next timer of an object.
+// Lifetimes, timers and the grace time thus see the whole month, whereas intervals on the monotonic
+// clock see little more than the shifts.
 import { NODE_DEFAULTS } from '@halley/cores'
 import { createPrng, type Prng } from '@halley/model'
 import type { TestNode } from '../../packages/measuring/testing/src/index.ts'
@@ -38,12 +41,17 @@ export const NETWORKS = {
   open: { open: true, probationMs: NODE_DEFAULTS.probationMs }
 } as const
 
-/** Real nodes measure round trips, and drop no caches on purpose. The test network's defaults differ. */
+/**
+ * Real nodes measure round trips, and drop no caches on purpose. The test network's defaults
+ * differ.
+ */
 const AS_REAL_NODES = { coordinates: true, cacheLoss: 0 }
 
 export interface MonthSettings {
   readonly network: keyof typeof NETWORKS
-  /** The time from one shift to the next, which divides a stage. With SHIFT_MS, no time is skipped. */
+  /**
+   * The time from one shift to the next, which divides a stage. With SHIFT_MS, no time is skipped.
+   */
   readonly everyMs: number
   readonly seed: string
   /** Gets a line about each stage. */
@@ -55,17 +63,25 @@ export interface MonthSettings {
 /** Long enough for the renewal of a topic. */
 export const SHIFT_MS = 6 * MINUTE
 
-/** A shift has two halves. Each begins with this many requests of each kind, and then reads back this many of all that was ever written. */
+/**
+ * A shift has two halves. Each begins with this many requests of each kind, and then reads back
+ * this many of all that was ever written.
+ */
 const BEATS = 8
 const AUDITS = 10
 
-/** In this many shifts, each node has had a sweep for expired values, whose interval varies by half. */
+/**
+ * In this many shifts, each node has had a sweep for expired values, whose interval varies by half.
+ */
 const SWEEP_SHIFTS = Math.ceil((1.5 * NODE_DEFAULTS.reclaimEveryMs) / SHIFT_MS)
 
 /** After a fault, the cluster has this long to recover. */
 const RECOVERY_MS = 30 * MINUTE
 
-/** Time is not skipped while work is pending. Without this limit, work that never ends would make a run take hours. */
+/**
+ * Time is not skipped while work is pending. Without this limit, work that never ends would make a
+ * run take hours.
+ */
 const LONGEST_REST_MS = HOUR
 
 export async function liveMonth(settings: MonthSettings): Promise<void> {
@@ -173,7 +189,10 @@ class Month {
     if (at > network.now) await network.advance(Math.ceil(at - network.now))
   }
 
-  /** A fault lasts from the beginning of a shift to its middle, or to the middle of the next stage's first shift. */
+  /**
+   * A fault lasts from the beginning of a shift to its middle, or to the middle of the next stage's
+   * first shift.
+   */
   async #work(fault: Fault | undefined, isFirstOfStage: boolean): Promise<void> {
     const { network } = this.#assembly
     const begunAt = network.now

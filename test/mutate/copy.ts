@@ -1,7 +1,8 @@
-// Mutants are planted in a copy of the checkout, so that no crash can leave one in the working tree.
+// Mutants are planted in a copy of the checkout, so that no crash can leave one in the working
+// tree.
 //
-// As a program, this file is the copy's janitor. When the mutator ends, even by `kill -9`, it ends the running tests, which a mutant may
-// have sent into an endless loop, and removes the copy.
+// As a program, this file is the copy's janitor. When the mutator ends, even by `kill -9`, it ends
+// the running tests, which a mutant may have sent into an endless loop, and removes the copy.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
@@ -27,7 +28,10 @@ export interface Copy {
   remove(): Promise<void>
 }
 
-/** Copies the files of the current folder. The copy of a checkout always has the same path, which is the key of Node's compile cache. */
+/**
+ * Copies the files of the current folder. The copy of a checkout always has the same path, which is
+ * the key of Node's compile cache.
+ */
 export function copyCheckout(files: readonly string[]): Copy {
   const folder = join(
     realpathSync(tmpdir()),
@@ -57,7 +61,9 @@ export function copyCheckout(files: readonly string[]): Copy {
   }
 }
 
-/** The links to the checkout's own packages are relative, so in the copy they lead to the copy's. */
+/**
+ * The links to the checkout's own packages are relative, so in the copy they lead to the copy's.
+ */
 function linkPackages(path: string, copy: string): void {
   mkdirSync(join(copy, path), { recursive: true })
   for (const entry of readdirSync(path, { withFileTypes: true })) {

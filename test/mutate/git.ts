@@ -1,4 +1,5 @@
-// Asks git for the files of the checkout in the current folder, and for the lines that a change has touched.
+// Asks git for the files of the checkout in the current folder, and for the lines that a change has
+// touched.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 
@@ -26,7 +27,8 @@ export interface Range {
 }
 
 /**
- * Reads `A..B`, `A..` or `A`. The default is all that this branch and the working tree add to `main`.
+ * Reads `A..B`, `A..` or `A`. The default is all that this branch and the working tree add to
+ * `main`.
  * @throws Error if git does not know a commit
  */
 export function rangeOf(text?: string): Range {
@@ -48,7 +50,10 @@ export function changedFiles({ from, to }: Range): string[] {
   return to ? changed : [...changed, ...untracked()]
 }
 
-/** The lines of the working tree that the change wrote, by file and counted from 1. Lines that were changed again later are left out. */
+/**
+ * The lines of the working tree that the change wrote, by file and counted from 1. Lines that were
+ * changed again later are left out.
+ */
 export function changedLines({ from, to }: Range): Map<string, number[]> {
   const later = to ? linesSince(to) : undefined
   return new Map(

@@ -1,9 +1,12 @@
 // Which files of the checkout a file needs when it runs. There are two kinds of edge:
 //
-// 1. An import of anything but types. A name that an index only passes on leads to the file that declares it, and not to the index's others.
-// 2. A string that is the path of a file or a folder, or a pattern of paths: a worker, a program, guest code, an example or a page. The file may be read or run.
+// 1. An import of anything but types. A name that an index only passes on leads to the file that
+//    declares it, and not to the index's others.
+// 2. A string that is the path of a file or a folder, or a pattern of paths: a worker, a program,
+//    guest code, an example or a page. The file may be read or run.
 //
-// Patterns find both, also in the code that tests and pages quote. Parsing every file would take longer than most selections of tests.
+// Patterns find both, also in the code that tests and pages quote. Parsing every file would take
+// longer than most selections of tests.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 
@@ -68,7 +71,10 @@ export class Graph {
     }
   }
 
-  /** The files that need any of the given ones, each with the number of edges between them. The given ones have 0. */
+  /**
+   * The files that need any of the given ones, each with the number of edges between them. The
+   * given ones have 0.
+   */
   dependents(files: readonly string[]): Map<string, number> {
     const found = new Map(files.map((file) => [file, 0]))
     for (const [file, distance] of found)
@@ -123,7 +129,10 @@ export class Graph {
     return module
   }
 
-  /** A path with a placeholder stands for the folder before it. The root stands for nothing, because it only begins other paths. */
+  /**
+   * A path with a placeholder stands for the folder before it. The root stands for nothing, because
+   * it only begins other paths.
+   */
   #filesAt(path: string): readonly string[] {
     if (this.#files.has(path)) return [path]
     const folder = path.replace(/[^/]*\$\{.*/, '').replace(/\/$/, '')
@@ -160,7 +169,10 @@ function codeIn(file: string): string {
   return text.replace(/^\s*(\/\/|\/\*\*|\* ).*/gm, '')
 }
 
-/** The product finds its own files by their URL. Its other strings are messages, which may name a page, or paths in a user's project. */
+/**
+ * The product finds its own files by their URL. Its other strings are messages, which may name a
+ * page, or paths in a user's project.
+ */
 function isProduct(file: string): boolean {
   return /^(packages|sandbox)\b.*\/(src|template)\//.test(file)
 }

@@ -1,7 +1,8 @@
-// Plants one fault at a time in the lines that a change has touched, runs the tests that reach it, and lists the faults that none catches.
+// Plants one fault at a time in the lines that a change has touched, runs the tests that reach it,
+// and lists the faults that none catches.
 //
-// StrykerJS makes the mutants, but does not run them. It would begin with a run of all tests, which takes an hour here, and it learns
-// nothing of what threads and child processes reach.
+// StrykerJS makes the mutants, but does not run them. It would begin with a run of all tests, which
+// takes an hour here, and it learns nothing of what threads and child processes reach.
 
 import { execFileSync } from 'node:child_process'
 import { hash, randomInt } from 'node:crypto'
@@ -156,7 +157,10 @@ async function main(): Promise<void> {
   }
 }
 
-/** The code of tests is mutated only where a path names it. @param changed or undefined for all lines */
+/**
+ * The code of tests is mutated only where a path names it.
+ * @param changed or undefined for all lines
+ */
 function linesToMutate(
   paths: readonly string[],
   files: readonly string[],

@@ -1,8 +1,10 @@
-// Makes the mutants of some lines, with the instrumenter of StrykerJS, and activates one at a time in the current folder.
+// Makes the mutants of some lines, with the instrumenter of StrykerJS, and activates one at a time
+// in the current folder.
 //
-// The instrumenter puts all mutants of a file behind switches, which a variable of the environment sets. So the compile cache and the
-// launcher's bundle stay valid from one mutant to the next. The switches also count which mutants are reached (probe.ts). Code that runs in
-// the sandbox or in a browser can neither read the variable nor report, so there each mutant is written into the text.
+// The instrumenter puts all mutants of a file behind switches, which a variable of the environment
+// sets. So the compile cache and the launcher's bundle stay valid from one mutant to the next. The
+// switches also count which mutants are reached (probe.ts). Code that runs in the sandbox or in a
+// browser can neither read the variable nor report, so there each mutant is written into the text.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { INSTRUMENTER_CONSTANTS } from '@stryker-mutator/api/core'
 import { Instrumenter } from '@stryker-mutator/instrumenter'
@@ -31,7 +33,8 @@ export async function plant(
   const isText = (file: string) => asText || IS_TEXT.test(file) || IS_CLASS.test(sources.get(file)!)
   const { files, mutants } = await new Instrumenter(SILENT).instrument(
     [...lines].map(([name, own]) => ({ name, content: sources.get(name)!, mutate: rangesOf(own) })),
-    // Most strings are messages, whose wording no test should assert. A pattern yields dozens of mutants, which would crowd out the others.
+    // Most strings are messages, whose wording no test should assert. A pattern yields dozens of
+    // mutants, which would crowd out the others.
     {
       plugins: null,
       legacyDecorators: false,
@@ -84,7 +87,9 @@ const SILENT = {
   ...{ warn: console.warn, error: console.error, fatal: console.error }
 }
 
-/** A mutant has to lie within one range, so adjacent lines are joined. Stryker counts lines from 0. */
+/**
+ * A mutant has to lie within one range, so adjacent lines are joined. Stryker counts lines from 0.
+ */
 function rangesOf(lines: readonly number[]) {
   const all = new Set(lines)
   return lines

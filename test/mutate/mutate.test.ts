@@ -25,7 +25,10 @@ function mutate(t: TestContext, cwd: string, words: string[], env: NodeJS.Proces
   return program
 }
 
-/** A repository whose only mutant loops forever. The test first writes the id of its process to the file PID. */
+/**
+ * A repository whose only mutant loops forever. The test first writes the id of its process to the
+ * file PID.
+ */
 function endless(t: TestContext) {
   const sample = repository(t)
   sample.write({

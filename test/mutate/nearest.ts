@@ -1,12 +1,14 @@
-// Chooses the test files that are likely to catch a fault in a source file soon. Hundreds depend on most sources, which no sample could run.
+// Chooses the test files that are likely to catch a fault in a source file soon. Hundreds depend on
+// most sources, which no sample could run.
 import type { Graph } from './graph.ts'
 
 /** So many files are chosen even if they have nothing in common with the source. */
 const AT_LEAST = 3
 
 /**
- * Returns the tests that depend on the source, and that are in its package, share a word of its path, or have changed with it. The more of
- * that holds, and the more direct a test is, the earlier it comes.
+ * Returns the tests that depend on the source, and that are in its package, share a word of its
+ * path, or have changed with it. The more of that holds, and the more direct a test is, the earlier
+ * it comes.
  */
 export function nearestTests(
   source: string,

@@ -1,4 +1,5 @@
-// Loaded into every process and thread of a run without mutants. It appends to a file which test is running, and which mutants are reached.
+// Loaded into every process and thread of a run without mutants. It appends to a file which test is
+// running, and which mutants are reached.
 import { subscribe } from 'node:diagnostics_channel'
 import { appendFileSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
@@ -6,7 +7,10 @@ import { INSTRUMENTER_CONSTANTS } from '@stryker-mutator/api/core'
 
 export interface Entry {
   readonly ids: readonly string[]
-  /** The tests that were running. The entry of another process or thread has none, because those report each mutant only once. */
+  /**
+   * The tests that were running. The entry of another process or thread has none, because those
+   * report each mutant only once.
+   */
   readonly tests?: readonly string[]
   /** A test that has ended, with its duration. */
   readonly ended?: readonly [name: string, ms: number]

@@ -1,4 +1,5 @@
-// Runs tests in the copy of the checkout: first without a mutant, to see what each test reaches, and then with each mutant those that reach it.
+// Runs tests in the copy of the checkout: first without a mutant, to see what each test reaches,
+// and then with each mutant those that reach it.
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,11 +11,17 @@ import { LAUNCHER } from './graph.ts'
 import { type Mutant, withMutant } from './mutants.ts'
 import type { Entry } from './probe.ts'
 
-/** A mutant hangs if a test, or the loading, takes this many times as long as the slowest without it, and the margin besides. */
+/**
+ * A mutant hangs if a test, or the loading, takes this many times as long as the slowest without
+ * it, and the margin besides.
+ */
 const HANG_FACTOR = 3
 const HANG_MARGIN_MS = Number(process.env.MUTANT_MARGIN_SECONDS ?? 10) * 1_000
 
-/** So many files share a process. More would save loading, but the time limit of a mutant is checked only between processes. */
+/**
+ * So many files share a process. More would save loading, but the time limit of a mutant is checked
+ * only between processes.
+ */
 const FILES_AT_ONCE = 4
 
 /** A test file that passes without a mutant. */
@@ -22,7 +29,10 @@ interface Surveyed {
   readonly loadMs: number
   /** The duration of each test, by its name. */
   readonly tests: Map<string, number>
-  /** The tests that reach each mutant. All may depend on what the file reaches outside of its tests, or in another thread. */
+  /**
+   * The tests that reach each mutant. All may depend on what the file reaches outside of its tests,
+   * or in another thread.
+   */
   readonly reached: Map<string, Set<string> | 'all'>
   /** Its tests fail unless they all run. */
   isIndivisible?: true
@@ -121,7 +131,10 @@ export class Trials {
     for (const [at, file] of files.entries()) this.surveyed.set(file, all[at]!)
   }
 
-  /** The surveyed files that reach the mutant. Without a switch, that is unknown, so all are returned. */
+  /**
+   * The surveyed files that reach the mutant. Without a switch, that is unknown, so all are
+   * returned.
+   */
   reaching({ id, text }: Mutant, files: readonly string[]): string[] {
     return files.filter((file) =>
       text ? this.surveyed.has(file) : this.surveyed.get(file)?.reached.has(id)
@@ -155,8 +168,9 @@ export class Trials {
   }
 
   /**
-   * A test may fail only because it ran without the others of its file. This runs the tests that caught the mutants without any, and returns
-   * the files where they fail. Those run as a whole from now on.
+   * A test may fail only because it ran without the others of its file. This runs the tests that
+   * caught the mutants without any, and returns the files where they fail. Those run as a whole
+   * from now on.
    */
   async indivisible(selections: readonly Selection[]): Promise<Set<string>> {
     const found = new Set<string>()

@@ -1,9 +1,13 @@
-// Runs several nodes at one machine for lookups.ts, and prints one line of JSON when its job is done.
+// Runs several nodes at one machine for lookups.ts, and prints one line of JSON when its job is
+// done.
 import type { CreateNodeOptions } from 'halley'
 import { eventually } from '../support/wait.ts'
 
 export interface Job {
-  /** `store`: start nodes that stay. `put`: the same, and each puts a key. `visit`: each node gets one of those keys, and stops. */
+  /**
+   * `store`: start nodes that stay. `put`: the same, and each puts a key. `visit`: each node gets
+   * one of those keys, and stops.
+   */
   readonly does: 'store' | 'put' | 'visit'
   readonly nodes: number
   readonly options: CreateNodeOptions

@@ -1,7 +1,8 @@
 // Both ends of an exchange of datagrams, for rendezvous.ts.
 //
 //   datagrams.ts echo PORT   answers each datagram
-//   datagrams.ts send PORT   sends bursts until one is answered in full, and then prints how many of a steady stream are
+//   datagrams.ts send PORT   sends bursts until one is answered in full, and then prints how many
+//                            of a steady stream are
 import { createSocket } from 'node:dgram'
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../support/wait.ts'

@@ -1,4 +1,5 @@
-// Programs with different IP versions find and dial each other. Their server has both, under one name.
+// Programs with different IP versions find and dial each other. Their server has both, under one
+// name.
 import assert from 'node:assert/strict'
 import type { CreateNodeOptions } from 'halley'
 import { type Internet, type IpVersion, ip4, ip6, type Router } from '../support/internet.ts'

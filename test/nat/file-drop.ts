@@ -1,4 +1,5 @@
-// Both programs of examples/file-drop between two machines behind routers, with loss. The receiver's clock is an hour slow.
+// Both programs of examples/file-drop between two machines behind routers, with loss. The
+// receiver's clock is an hour slow.
 //
 //   npm run nat -- file-drop [100ms] [20MB]
 //

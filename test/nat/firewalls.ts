@@ -1,4 +1,5 @@
-// Servers whose public ports are closed: one behind the manual's nginx, one with an opening for only IPv4, and a cluster in a private network.
+// Servers whose public ports are closed: one behind the manual's nginx, one with an opening for
+// only IPv4, and a cluster in a private network.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

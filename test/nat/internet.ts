@@ -1,4 +1,5 @@
-// Checks the simulated Internet itself. A test that passes because its line was not slow, or its gap no gap, would prove nothing.
+// Checks the simulated Internet itself. A test that passes because its line was not slow, or its
+// gap no gap, would prove nothing.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { createSocket } from 'node:dgram'

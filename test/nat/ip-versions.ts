@@ -1,4 +1,5 @@
-// Two nodes with only IPv4, two with only IPv6, and nodes with both, which relay between them. With N = 3, most objects have homes of both kinds.
+// Two nodes with only IPv4, two with only IPv6, and nodes with both, which relay between them. With
+// N = 3, most objects have homes of both kinds.
 import assert from 'node:assert/strict'
 import type { CreateNodeOptions, Status } from 'halley'
 import { type Internet, type IpVersion, ip4, ip6 } from '../support/internet.ts'
@@ -62,7 +63,10 @@ export async function warnWithoutRelay(internet: Internet): Promise<void> {
   console.log('the nodes warned')
 }
 
-/** A request may fail while the groups of ordered objects are created, or because the machine is busy. A lost write may not. */
+/**
+ * A request may fail while the groups of ordered objects are created, or because the machine is
+ * busy. A lost write may not.
+ */
 async function writeAndRead(writer: TestNode, reader: TestNode, value: string): Promise<void> {
   for (const isOrdered of [false, true])
     for (let at = 0; at < KEYS; at++) {

@@ -1,8 +1,10 @@
-// The first get of visiting nodes, in a network that is too large to connect everybody: with UDP and without, behind NAT, and with loss.
+// The first get of visiting nodes, in a network that is too large to connect everybody: with UDP
+// and without, behind NAT, and with loss.
 //
 //   npm run nat -- lookups [ipv6] [100ms] [FOLDER]
 //
-// The time is the round trip between all machines, which needs vde-switch and vde-wirefilter. FOLDER is another checkout to measure.
+// The time is the round trip between all machines, which needs vde-switch and vde-wirefilter.
+// FOLDER is another checkout to measure.
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
 import { type Internet, type Machine, publicIp } from '../support/internet.ts'
@@ -21,7 +23,8 @@ export async function runLookups(internet: Internet, words: readonly string[]): 
       listen: [`/ip${isIPv6 ? 6 : 4}/${ip}/tcp/0`],
       bootstrap,
       workers: 1,
-      // Without UDP a lookup needs several connections, which can take a busy machine longer than the usual timeout.
+      // Without UDP a lookup needs several connections, which can take a busy machine longer than
+      // the usual timeout.
       tuning: { requestTimeoutMs: 60_000 }
     }
     const job: Job = { does, nodes: NODES, options, from }

@@ -1,10 +1,12 @@
-// `npm run nat`: real nodes in a simulated Internet (support/internet.ts). Each part has an Internet of its own, so the parts can run side by side.
+// `npm run nat`: real nodes in a simulated Internet (support/internet.ts). Each part has an
+// Internet of its own, so the parts can run side by side.
 //
 //   npm run nat                                    all parts
 //   npm run nat -- rendezvous                      one part
 //   npm run nat -- routers symmetric restricted    only these kinds of routers
 //
-// A part ends with exit code 1 if it fails, or cannot run because a program is missing or the machine allows no namespace.
+// A part ends with exit code 1 if it fails, or cannot run because a program is missing or the
+// machine allows no namespace.
 
 import { enterInternet, Internet, isInside } from '../support/internet.ts'
 import {

@@ -1,7 +1,8 @@
 // Programs behind routers meet through a Mainline of unmodified libtorrent, without any server of
 // Halley. A quarter of its nodes are dead, and each line loses 5 % of the packets.
 //
-//   npm run nat -- mainline-pair [100ms]     a restart, a new address, symmetric NATs, and forged entries
+//   npm run nat -- mainline-pair [100ms]     a restart, a new address, symmetric NATs, and forged
+//                                            entries
 //   npm run nat -- mainline-crowd [100ms]    twenty peers
 //   npm run nat -- mainline-tunnel [100ms]   examples/tunnel
 //   npm run nat -- mainline-torrents         halley-dht/bittorrent and libtorrent find each other
@@ -136,7 +137,8 @@ export async function runMainlinePair(internet: Internet, words: readonly string
   }
   assert.deepEqual(await warningsOf(ann), [])
 
-  // Three nodes have joined the topic, and one of them has moved. Each has up to twelve knocks in 17 minutes.
+  // Three nodes have joined the topic, and one of them has moved. Each has up to twelve knocks in
+  // 17 minutes.
   const { packets, bytes } = countKnocks()
   console.log(`${FORGED} forged entries have cost ${packets} packets with ${bytes} bytes`)
   assert.ok(packets >= FORGED && packets <= 4 * 12 * FORGED && bytes <= 140 * packets)
@@ -144,7 +146,10 @@ export async function runMainlinePair(internet: Internet, words: readonly string
 
 const FORGED = 5
 
-/** Announces ports of the victim under a topic's hash. Resolves to a function that counts what arrives there. */
+/**
+ * Announces ports of the victim under a topic's hash. Resolves to a function that counts what
+ * arrives there.
+ */
 async function forgeEntries(internet: Internet, victim: Machine, topic: string) {
   const rule = `udp dport 2000-${2_000 + FORGED - 1} counter drop`
   internet.run(
@@ -207,7 +212,8 @@ export async function runMainlineCrowd(
     kept.swarms = await Promise.all([node, ...others].map((one) => one.topics.join('crowd')))
   }
   await Promise.all(laptops.map((laptop) => laptop.run(populate)))
-  // These routers lead no packet back into their own LAN, so each peer can reach the 16 in other homes.
+  // These routers lead no packet back into their own LAN, so each peer can reach the 16 in other
+  // homes.
   const counts = () =>
     Promise.all(
       laptops.map((one) => one.run(({ kept }: Crowd) => kept.swarms.map(({ peers }) => peers.size)))

@@ -1,4 +1,5 @@
-// A Halley node that a test drives: it gets one request in each line of standard input, and answers in lines of standard output.
+// A Halley node that a test drives: it gets one request in each line of standard input, and answers
+// in lines of standard output.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { runInThisContext } from 'node:vm'
@@ -84,7 +85,10 @@ async function answer({
   }
 }
 
-/** Waits for a direct connection as docs/build/libp2p.md shows, but for longer. Resolves to the address of the one that carried a stream. */
+/**
+ * Waits for a direct connection as docs/build/libp2p.md shows, but for longer. Resolves to the
+ * address of the one that carried a stream.
+ */
 async function dialDirectly(addresses: readonly string[]): Promise<string> {
   let connection = await node.libp2p.dial(addresses.map((address) => multiaddr(address)))
   for (let tries = 0; !connection.direct && tries < 1_000; tries++) {

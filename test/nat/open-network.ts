@@ -1,4 +1,5 @@
-// Follows docs/operate/open-network.md from top to bottom, on rented servers with both IP versions, with only IPv4 and with only IPv6.
+// Follows docs/operate/open-network.md from top to bottom, on rented servers with both IP versions,
+// with only IPv4 and with only IPv6.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Follows "Starting and stopping" of docs/operate/operating.md. The servers have public addresses, and a private network between them.
+// Follows "Starting and stopping" of docs/operate/operating.md. The servers have public addresses,
+// and a private network between them.
 import assert from 'node:assert/strict'
 import { type Internet, ip4 } from '../support/internet.ts'
 import { quote } from './commands.ts'

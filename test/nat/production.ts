@@ -1,6 +1,8 @@
-// Follows "On three machines" and "Adding a node" of docs/start/production.md. The operator's laptop is behind a router.
+// Follows "On three machines" and "Adding a node" of docs/start/production.md. The operator's
+// laptop is behind a router.
 //
-//   npm run nat -- production-ipv4    the machines have only IPv4, or both versions with a firewall that is opened for IPv4
+//   npm run nat -- production-ipv4    the machines have only IPv4, or both versions with a firewall
+//                                     that is opened for IPv4
 //   npm run nat -- production-ipv6    the same with IPv6
 import assert from 'node:assert/strict'
 import { copyFileSync, cpSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// socat and curl against the names of examples/rendezvous. The program that a name leads to is behind a router, and moves to another one
-// while socat talks to it. Then the caller is behind a router too.
+// socat and curl against the names of examples/rendezvous. The program that a name leads to is
+// behind a router, and moves to another one while socat talks to it. Then the caller is behind a
+// router too.
 import { once } from 'node:events'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -62,7 +63,8 @@ export async function runRendezvous(internet: Internet): Promise<void> {
 
   // It answers each caller with what it gets.
   internet.start(home, ['UDP4-LISTEN:5000,fork', 'EXEC:cat'], 'socat')
-  // curl asks again only after a timeout or a status such as 503, which a node answers until it has found its peers.
+  // curl asks again only after a timeout or a status such as 503, which a node answers until it has
+  // found its peers.
   const curl = (machine: Machine, ...args: readonly string[]) =>
     internet
       .run(

@@ -1,5 +1,5 @@
-// Servers whose interfaces have public addresses, set up as the manual says. They listen on wildcards, and have to find out which of their
-// addresses work.
+// Servers whose interfaces have public addresses, set up as the manual says. They listen on
+// wildcards, and have to find out which of their addresses work.
 //
 //   npm run nat -- rented-servers [FOLDER]
 //

@@ -1,5 +1,6 @@
-// Ten real nodes, six of them behind routers. Every node puts, gets and runs handlers, while one of the servers, which relay for the homes,
-// is killed. Then a router restarts and machines move, while their nodes put objects.
+// Ten real nodes, six of them behind routers. Every node puts, gets and runs handlers, while one of
+// the servers, which relay for the homes, is killed. Then a router restarts and machines move,
+// while their nodes put objects.
 import assert from 'node:assert/strict'
 import type { Status } from 'halley'
 import type { Internet, Machine, Router } from '../support/internet.ts'
@@ -16,16 +17,22 @@ const ROUTERS: readonly (readonly [Router, number])[] = [
   ['symmetric', 2],
   ['forgetful', 1]
 ]
-/** The failures allowed per thousand requests. The goal is one, but here ten nodes share one machine. */
+/**
+ * The failures allowed per thousand requests. The goal is one, but here ten nodes share one
+ * machine.
+ */
 const FAILURES_OF_1000 = 20
 const ROUNDS = 4
-/** Ten nodes that start at once on busy cores miss their first dials, and repeat them with a backoff. */
+/**
+ * Ten nodes that start at once on busy cores miss their first dials, and repeat them with a
+ * backoff.
+ */
 const SETTLE_MS = 180_000
 /** Puts in flight when the network changes. */
 const PUTS = 20
 /**
- * The time within which a node must be served again after a network change. A move takes a few seconds, and a router restart is noticed
- * after twenty.
+ * The time within which a node must be served again after a network change. A move takes a few
+ * seconds, and a router restart is noticed after twenty.
  */
 const CHANGE_MS = 45_000
 
@@ -218,8 +225,8 @@ async function showReach(nodes: readonly TestNode[]): Promise<void> {
 }
 
 /**
- * Changes the network while a node puts objects. The node must be served again in time, and another node must then find every
- * object whose put was acknowledged.
+ * Changes the network while a node puts objects. The node must be served again in time, and another
+ * node must then find every object whose put was acknowledged.
  */
 async function during(
   what: string,

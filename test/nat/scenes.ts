@@ -59,7 +59,10 @@ export interface Kept {
   readings: Reading[]
 }
 
-/** One node announces itself, and the other finds and dials it, as docs/start/dht.md shows. Resolves to the address of the connection. */
+/**
+ * One node announces itself, and the other finds and dials it, as docs/start/dht.md shows. Resolves
+ * to the address of the connection.
+ */
 export async function meet(
   from: TestNode,
   to: TestNode,

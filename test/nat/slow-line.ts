@@ -1,10 +1,11 @@
-// A laptop on a tunnelled line of 1 Mbit/s sends a file in one piece, and stops its node at once. Its peer has to get all of it.
+// A laptop on a tunnelled line of 1 Mbit/s sends a file in one piece, and stops its node at once.
+// Its peer has to get all of it.
 //
 //   npm run nat -- slow-line [punched | relayed] [gap] [late-tunnel] [FOLDER]
 //
-// The peer is a server, or else a laptop to which the connection is punched or relayed. With `gap`, the stop
-// begins with 20 s of silence. With `late-tunnel`, the path narrows when the connection has got used to large
-// packets. With FOLDER, it runs that checkout of the previous release.
+// The peer is a server, or else a laptop to which the connection is punched or relayed. With `gap`,
+// the stop begins with 20 s of silence. With `late-tunnel`, the path narrows when the connection
+// has got used to large packets. With FOLDER, it runs that checkout of the previous release.
 import assert from 'node:assert/strict'
 import type { Internet } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'

@@ -1,4 +1,5 @@
-// A laptop on a line of 1 Mbit/s puts and gets values that take seconds. Its servers are healthy, so no request may fail over, or be sent twice.
+// A laptop on a line of 1 Mbit/s puts and gets values that take seconds. Its servers are healthy,
+// so no request may fail over, or be sent twice.
 import assert from 'node:assert/strict'
 import { groupName } from '@halley/cores'
 import { orderedKey } from '@halley/model'
@@ -8,7 +9,9 @@ import { eventually, until } from '../support/wait.ts'
 import type { Scope } from './node.ts'
 import { addressOf, homeOf, startAt, VISITOR } from './scenes.ts'
 
-/** They need the line for three seconds, and a silent server is given up after little more than one. */
+/**
+ * They need the line for three seconds, and a silent server is given up after little more than one.
+ */
 const BYTES = 375_000
 
 export async function runSlowRequests(internet: Internet): Promise<void> {
@@ -24,7 +27,8 @@ export async function runSlowRequests(internet: Internet): Promise<void> {
   await eventually(() =>
     laptop.ask('put', { key: 'first', isOrdered: true, put: { value: 'small' } })
   )
-  // A request that reaches a former leader has to be sent again. So the key is in a group whose leader will not move.
+  // A request that reaches a former leader has to be sent again. So the key is in a group whose
+  // leader will not move.
   const names = Array.from({ length: await server.run(countGroups) }, (_, group) =>
     groupName(group)
   )

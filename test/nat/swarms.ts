@@ -1,8 +1,11 @@
 // `topics.join` between laptops behind routers.
 //
-//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay
-//   npm run nat -- swarm-crowd [PEERS] [MAX_PEERS]     fifty peers lose a third of their number, and then a relay
-//   npm run nat -- lan                                 laptops in one home find each other by multicast, without a server
+//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that
+//                                                      have only a relay
+//   npm run nat -- swarm-crowd [PEERS] [MAX_PEERS]     fifty peers lose a third of their number,
+//                                                      and then a relay
+//   npm run nat -- lan                                 laptops in one home find each other by
+//                                                      multicast, without a server
 //
 // With FOLDER, the server runs that checkout of the previous release.
 import assert from 'node:assert/strict'
@@ -191,7 +194,8 @@ export async function runSwarmCrowd(
     const options = { listen: [addressOf(4, host)], bootstrap: bootstrap.slice(0, servers.length) }
     servers.push(await startAt(internet, await internet.server(`server ${host}`, host), options))
   }
-  // Each laptop runs several nodes in one process. No hole can be punched to those behind the symmetric routers.
+  // Each laptop runs several nodes in one process. No hole can be punched to those behind the
+  // symmetric routers.
   let laptops: TestNode[] = []
   for (let at = 0; at < LAPTOPS; at++) {
     const { laptop } = await homeOf(
@@ -250,7 +254,8 @@ export async function runSwarmCrowd(
       const heardBy = new Map(members.map(({ id, heard }) => [id, heard]))
       reached = new Set([members[0]!.id])
       for (const id of reached) for (const peer of heardBy.get(id) ?? []) reached.add(peer)
-      // At rest, a node is connected only to its peers and the servers, and to a few that it is trying.
+      // At rest, a node is connected only to its peers and the servers, and to a few that it is
+      // trying.
       const isBounded = members.every(({ connected }) => connected <= 2 * maxPeers + servers.length)
       return isBounded && members.every(({ id }) => reached.has(id))
     }

@@ -1,4 +1,5 @@
-// A shell at a machine of the simulated Internet, in which a test types the manual's commands. It has a folder and a /var/lib of its own.
+// A shell at a machine of the simulated Internet, in which a test types the manual's commands. It
+// has a folder and a /var/lib of its own.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { into, type Machine } from '../support/internet.ts'

@@ -55,7 +55,10 @@ export class TestNode {
     return answer.result as T
   }
 
-  /** Runs a function in the node's process. It has no closure, and its arguments and its result travel as JSON. */
+  /**
+   * Runs a function in the node's process. It has no closure, and its arguments and its result
+   * travel as JSON.
+   */
   run<Args extends unknown[], Result, Kept = object>(
     act: (scope: Scope<Kept>, ...args: Args) => Result,
     ...args: Args

@@ -1,4 +1,5 @@
-// Only its creator may change a class, or bypass the methods of its instances. owners.test.ts has more on creators that are keys.
+// Only its creator may change a class, or bypass the methods of its instances. owners.test.ts has
+// more on creators that are keys.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Client } from '@halley/local-client'
@@ -37,7 +38,9 @@ const open = (node: TestNode, id = 'ann') => node.classes.call('wallet', id, 'op
 const exists = async (node: TestNode, id = 'ann') =>
   (await node.classes.call('wallet', id, 'opens', ['4711'])).value
 
-/** The node's client for Halley's own keys, with which a modified node would skip its own checks. */
+/**
+ * The node's client for Halley's own keys, with which a modified node would skip its own checks.
+ */
 async function rawClientOf(t: TestContext, node: TestNode): Promise<Client> {
   const gets = t.mock.method(Client.prototype, 'get')
   await node.releases.list()

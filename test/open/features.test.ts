@@ -1,6 +1,7 @@
-// Runs the tests of features a second time, with `open: true` for each test network. The files stay as they are: a module hook gives them
-// replacements.ts. If a new test fails only here, and the manual says that it would, name it in features.ts.
-// Tests with the tag '[release]' keep it, and those outside a sample get it, so this file runs in the release tier too.
+// Runs the tests of features a second time, with `open: true` for each test network. The files stay
+// as they are: a module hook gives them replacements.ts. If a new test fails only here, and the
+// manual says that it would, name it in features.ts. Tests with the tag '[release]' keep it, and
+// those outside a sample get it, so this file runs in the release tier too.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { registerHooks } from 'node:module'

@@ -1,12 +1,19 @@
-// The test files that also run on an open network (features.test.ts). Workflows and caches are missing, because a deploy says that they do
-// not work there (rules.test.ts). So are logins with claims, which are refused (open-logins.test.ts).
+// The test files that also run on an open network (features.test.ts). Workflows and caches are
+// missing, because a deploy says that they do not work there (rules.test.ts). So are logins with
+// claims, which are refused (open-logins.test.ts).
 
 export interface Feature {
   /** A pattern of test files. */
   readonly files: string
-  /** Whether their tests list what all nodes store. Only those get `allowExport`, because it would hide faults in the others. */
+  /**
+   * Whether their tests list what all nodes store. Only those get `allowExport`, because it would
+   * hide faults in the others.
+   */
   readonly exports?: true
-  /** The tests that run with each change, by a part of their name. The others run before a release. Default: all. */
+  /**
+   * The tests that run with each change, by a part of their name. The others run before a release.
+   * Default: all.
+   */
   readonly sample?: readonly string[]
   /** The tests that are left out, by a part of their name, each with the reason. */
   readonly except?: Readonly<Record<string, string>>

@@ -1,4 +1,5 @@
-// Owners of classes on an open network. packages/tools/cli/test/owners.test.ts has the commands and the releases.
+// Owners of classes on an open network. packages/tools/cli/test/owners.test.ts has the commands and
+// the releases.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { releasesOf } from '@halley/classes'
@@ -30,7 +31,10 @@ async function start(open = true) {
 const exported = async ({ ordered }: TestNode, key: string) =>
   (await ordered.exportOne(key)).objects[0]!.versions
 
-/** Lets time pass until a request of a node's internal client has ended. Resolves to the code of its error, or `done`. */
+/**
+ * Lets time pass until a request of a node's internal client has ended. Resolves to the code of its
+ * error, or `done`.
+ */
 const outcomeIn =
   (network: TestNetwork) =>
   async (request: Promise<unknown>): Promise<string> => {

@@ -1,4 +1,5 @@
-// What test files import in place of `node:test` and `halley-dht/testing` when features.test.ts runs them on an open network.
+// What test files import in place of `node:test` and `halley-dht/testing` when features.test.ts
+// runs them on an open network.
 import type { TestFn, TestOptions } from 'node:test'
 import * as testing from '@halley/testing'
 import * as runner from '../runner/declarations.ts'
@@ -8,7 +9,9 @@ import type { Feature } from './features.ts'
 export { after, before, describe } from '../runner/declarations.ts'
 export { test as it }
 
-/** The feature whose file is being loaded or run, and the parts of names that have matched a test. */
+/**
+ * The feature whose file is being loaded or run, and the parts of names that have matched a test.
+ */
 export const state: { feature?: Feature; readonly matched: Set<string> } = { matched: new Set() }
 
 export function createTestNetwork(

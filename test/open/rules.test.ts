@@ -1,4 +1,5 @@
-// What differs on an open network: the rules that the test network then has, what a deploy says of them, and the listings that are partial.
+// What differs on an open network: the rules that the test network then has, what a deploy says of
+// them, and the listings that are partial.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'

@@ -1,5 +1,5 @@
-// Runs the real health checks on a simulated node. They ask other nodes after each suspicion, so they are
-// part of the work that a failure creates.
+// Runs the real health checks on a simulated node. They ask other nodes after each suspicion, so
+// they are part of the work that a failure creates.
 import type { LoadMeter } from '@halley/clock'
 import type { Node } from '@halley/cores'
 import type { Prng } from '@halley/model'

@@ -1,4 +1,5 @@
-// A cluster at half of its capacity recovers when a trigger has gone, and loses no acknowledged write.
+// A cluster at half of its capacity recovers when a trigger has gone, and loses no acknowledged
+// write.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Storm, type StormResult, type StormSettings } from './storm.ts'

@@ -1,5 +1,7 @@
-// A model of what surrounds the cores in a real process: the load meter (dht/clock/src/load.ts), the driver's reports of it, and the gateway's use of
-// the request queue (gateway/src/access/overload.ts). Those files need the real event loop. The queue itself is the real one.
+// A model of what surrounds the cores in a real process: the load meter (dht/clock/src/load.ts),
+// the driver's reports of it, and the gateway's use of the request queue
+// (gateway/src/access/overload.ts). Those files need the real event loop. The queue itself is the
+// real one.
 
 import { type ClientRequest, type ClientResponse, type Millis, RequestQueue } from '@halley/model'
 import type { Cpu, Host, World } from '@halley/simulator'
@@ -49,7 +51,10 @@ export class Server {
     return Math.max(this.#lagMs, this.#unreadMs, this.#queue.waitMs(this.#now))
   }
 
-  /** A request arrives on an open connection. @param settle gets the node's answer, even if the client has left */
+  /**
+   * A request arrives on an open connection.
+   * @param settle gets the node's answer, even if the client has left
+   */
   receive(request: ClientRequest, settle: Client['settle']): void {
     const client = { request, settle, leavesAt: this.#now + PATIENCE_MS }
     this.cpu.run(() => this.#admit(client))

@@ -1,6 +1,6 @@
-// A storm: a simulated cluster of slow nodes serves a steady load, a trigger disturbs it for a while, and the
-// load continues. Requests arrive whether or not earlier ones were answered. The result depends only on the
-// settings.
+// A storm: a simulated cluster of slow nodes serves a steady load, a trigger disturbs it for a
+// while, and the load continues. Requests arrive whether or not earlier ones were answered. The
+// result depends only on the settings.
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { NODE_DEFAULTS, Node } from '@halley/cores'
@@ -41,7 +41,10 @@ export interface StormResult {
   /** The percentage of the requests that succeeded within GOOD_MS, by when they were sent. */
   readonly good: { readonly calm: number; readonly trigger: number; readonly after: number }
   readonly goodBySecond: readonly number[]
-  /** From the trigger's end to the end of the last second below RECOVERED_PERCENT. It equals `afterSeconds` if the cluster did not recover. */
+  /**
+   * From the trigger's end to the end of the last second below RECOVERED_PERCENT. It equals
+   * `afterSeconds` if the cluster did not recover.
+   */
   readonly recoverySeconds: number
   readonly outcomes: Readonly<Record<Outcome, number>>
   /** The messages between nodes under load, by type. */
@@ -184,7 +187,10 @@ export class Storm {
     })
   }
 
-  /** Returns the keys that are missing. The CPUs are free again, so that a collapsed cluster can be checked too. */
+  /**
+   * Returns the keys that are missing. The CPUs are free again, so that a collapsed cluster can be
+   * checked too.
+   */
   async #readBack(): Promise<Key[]> {
     for (const { cpu } of this.#servers) cpu.costs = FREE
     await this.#pass(5_000)

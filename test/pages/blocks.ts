@@ -32,7 +32,10 @@ export function pageOf(path: string): Page {
   return { text, blocks }
 }
 
-/** The blocks of the section that first shows this code. Tests find their place by code, so that a page can be reworded freely. */
+/**
+ * The blocks of the section that first shows this code. Tests find their place by code, so that a
+ * page can be reworded freely.
+ */
 export function sectionWith({ blocks }: Page, code: string): Block[] {
   const { section } =
     blocks.find(({ text }) => text.includes(code)) ?? assert.fail(`no block has ${code}`)
@@ -50,7 +53,10 @@ export function commandsOf(blocks: readonly Block[]): string[] {
   return commands
 }
 
-/** Gives the nodes of a program long timeouts. On a busy machine, requests would time out while the sandbox loads. */
+/**
+ * Gives the nodes of a program long timeouts. On a busy machine, requests would time out while the
+ * sandbox loads.
+ */
 export function withLongTimeouts(program: string): string {
   return `${program.replace('{ createNode }', '{ createNode as create }')}
 function createNode(options) {

@@ -1,4 +1,5 @@
-// A copy of the checkout, in which a test can follow a page. It consists of links, and is removed after the test.
+// A copy of the checkout, in which a test can follow a page. It consists of links, and is removed
+// after the test.
 import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +11,9 @@ export interface Checkout {
   readonly folder: string
   /** Runs a command as a terminal would, until it ends. */
   run(command: string): Promise<Ended>
-  /** Runs a command until the test is over. Resolves with the first match of `sign` in its output. */
+  /**
+   * Runs a command until the test is over. Resolves with the first match of `sign` in its output.
+   */
   runOn(command: string, sign: RegExp): Promise<RegExpExecArray>
   /** Starts a command, which the test may stop before it is over. */
   start(command: string): Program

@@ -1,5 +1,6 @@
-// Attacks every example and every object of the manual that claims some protection. The attackers have a token with the right `write`, and
-// use another node than the maker, in a network without a secret. One signs as another user, and one does not sign.
+// Attacks every example and every object of the manual that claims some protection. The attackers
+// have a token with the right `write`, and use another node than the maker, in a network without a
+// secret. One signs as another user, and one does not sign.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -30,8 +31,8 @@ interface Target {
   /** Checks that the object still does what it promises. */
   readonly check: (maker: Handle) => Promise<void>
   /**
-   * A watcher who starts before the object exists, and looks once `after` has been put. Without `sees`, its
-   * get would change the object, and fails.
+   * A watcher who starts before the object exists, and looks once `after` has been put. Without
+   * `sees`, its get would change the object, and fails.
    */
   readonly watcher?: { readonly payload?: Value; readonly after?: Value; readonly sees?: Value }
 }
@@ -333,7 +334,10 @@ const NO_VERDICT = new Set([
   undefined
 ])
 
-/** These are meant to be ordered objects. Their files still work as always-writable ones, except the queue, which has rows. */
+/**
+ * These are meant to be ordered objects. Their files still work as always-writable ones, except the
+ * queue, which has rows.
+ */
 const ORDERED = ['job queue', 'lease', 'free lease', 'one-time value']
 
 const RUNS = [
@@ -411,7 +415,10 @@ for (const [name, isOrdered] of RUNS)
   })
 
 interface ClassTarget {
-  /** A method and its arguments: first the maker's call, then those of attackers, which are also sent with each argument odd. */
+  /**
+   * A method and its arguments: first the maker's call, then those of attackers, which are also
+   * sent with each argument odd.
+   */
   readonly calls: readonly (readonly [method: string, ...args: Value[]])[]
   // biome-ignore lint/suspicious/noExplicitAny: the checks look into answers of every form
   readonly check: (maker: any) => Promise<void>

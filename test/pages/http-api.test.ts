@@ -1,4 +1,5 @@
-// Runs each curl line of docs/reference/http-api.md and then of the gateway's operator-api.md, against a member of a ring.
+// Runs each curl line of docs/reference/http-api.md and then of the gateway's operator-api.md,
+// against a member of a ring.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Checks docs/more/lab.md: its experiments parse, the first one has settled, and its table of results agrees with the code.
+// Checks docs/more/lab.md: its experiments parse, the first one has settled, and its table of
+// results agrees with the code.
 
 import assert from 'node:assert/strict'
 import test from 'node:test'

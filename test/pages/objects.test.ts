@@ -1,5 +1,5 @@
-// Loads every object and every handler that a page shows, and runs its handlers. The names of the handlers must exist, and the code must
-// not use undefined names.
+// Loads every object and every handler that a page shows, and runs its handlers. The names of the
+// handlers must exist, and the code must not use undefined names.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { after, describe, it } from 'node:test'
@@ -12,7 +12,10 @@ const PAGES = globSync(['README.md', 'docs/**/*.md', 'examples/*/README.md'], { 
 const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())
 
-/** The source of the object that a block shows, or undefined if it shows none. A single handler becomes an object. */
+/**
+ * The source of the object that a block shows, or undefined if it shows none. A single handler
+ * becomes an object.
+ */
 function objectIn({ language, text }: Block): string | undefined {
   if (language !== 'js' && language !== 'ts') return undefined
   // A program with imports is not an object, even if it contains one as text.

@@ -1,4 +1,5 @@
-// Follows docs/start/production.md in a new application, with free ports in place of the usual ones.
+// Follows docs/start/production.md in a new application, with free ports in place of the usual
+// ones.
 import assert from 'node:assert/strict'
 import { copyFile, mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'

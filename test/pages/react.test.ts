@@ -1,4 +1,5 @@
-// Follows docs/build/pages.md and the README of its project in Chromium: from an empty folder to Vite, and on to nodes that serve the page.
+// Follows docs/build/pages.md and the README of its project in Chromium: from an empty folder to
+// Vite, and on to nodes that serve the page.
 import assert from 'node:assert/strict'
 import { readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { get } from 'node:http'

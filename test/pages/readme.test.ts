@@ -1,4 +1,5 @@
-// Follows the README, and the page of the leaderboard. `npm ci`, `npm start` and `npm test` are steps of the runner.
+// Follows the README, and the page of the leaderboard. `npm ci`, `npm start` and `npm test` are
+// steps of the runner.
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -43,7 +44,9 @@ for (const session of nonEmpty(readme.blocks.filter(({ language }) => language =
   })
 }
 
-/** Whoever has followed the README has this file already, and the test's checkout has a link to it. */
+/**
+ * Whoever has followed the README has this file already, and the test's checkout has a link to it.
+ */
 function saveOver(path: string, text: string): void {
   rmSync(path, { force: true })
   writeFileSync(path, text)
@@ -57,7 +60,10 @@ test('the README shows the file of the example', () => {
   )
 })
 
-/** Runs the first command, which starts a node, and then the others. @returns the output of the last */
+/**
+ * Runs the first command, which starts a node, and then the others.
+ * @returns the output of the last
+ */
 async function follow(t: TestContext, commands: readonly string[]): Promise<string> {
   const node: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
   const checkout = await openCheckout(t, node)

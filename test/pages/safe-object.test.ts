@@ -1,4 +1,5 @@
-// Follows docs/start/safe-object.md: saves and edits its files, and runs its commands in order, on a free port.
+// Follows docs/start/safe-object.md: saves and edits its files, and runs its commands in order, on
+// a free port.
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,7 +8,10 @@ import { freePorts } from '../support/program.ts'
 import { commandsOf, pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
-/** Adds handlers before the object's closing brace, after removing any that the first of them replaces. */
+/**
+ * Adds handlers before the object's closing brace, after removing any that the first of them
+ * replaces.
+ */
 function withHandlers(object: string, handlers: string): string {
   const name = handlers.slice(0, handlers.indexOf('('))
   const replaced = new RegExp(`^${name}\\(.*?^  },\n`, 'ms')
@@ -23,7 +27,8 @@ test('the poll is created, takes a vote, is fixed, and passes its test', {
     HALLEY_NODE: `http://${address}`,
     NO_COLOR: '1'
   })
-  // Unlike the root of the checkout, this folder has no links to files that a reader of the page has saved.
+  // Unlike the root of the checkout, this folder has no links to files that a reader of the page
+  // has saved.
   const folder = join(checkout.folder, 'examples')
   let printed = ''
 

@@ -1,4 +1,5 @@
-// Follows docs/build/pages.md with a project that is only a page: open tabs, caching, a base path and headers.
+// Follows docs/build/pages.md with a project that is only a page: open tabs, caching, a base path
+// and headers.
 import '../support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'

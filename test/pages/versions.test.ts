@@ -1,4 +1,5 @@
-// The last row of the table of versions describes this release, and no two rows can be mistaken for each other.
+// The last row of the table of versions describes this release, and no two rows can be mistaken for
+// each other.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ownPeerVersion } from '@halley/model'

@@ -1,5 +1,6 @@
-// The promises of Comet (Geambasu et al., "Comet: An Active Distributed Key-Value Store", OSDI 2010), one by one. The headings name the
-// parts of the paper. The tests run the cores with plain functions as handlers, because the sandbox has tests of its own.
+// The promises of Comet (Geambasu et al., "Comet: An Active Distributed Key-Value Store", OSDI
+// 2010), one by one. The headings name the parts of the paper. The tests run the cores with plain
+// functions as handlers, because the sandbox has tests of its own.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeValue, encodeValue, type Value } from '@halley/model'
@@ -11,7 +12,10 @@ import { Cluster, type ClusterOptions } from '../support/cluster.ts'
 /** A handler: gets the invocation, with its state and local state decoded. */
 type Handler = (invocation: Invocation, state: Value, local: Value) => Partial<Outcome>
 
-/** A cluster whose objects have these handlers, by event. The objects' code is just the event names, such as `get.update`. */
+/**
+ * A cluster whose objects have these handlers, by event. The objects' code is just the event names,
+ * such as `get.update`.
+ */
 function active(
   handlers: Partial<Record<Invocation['event'], Handler>>,
   options: ClusterOptions = {}

@@ -1,5 +1,6 @@
-// The promises of Dynamo (DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store", SOSP 2007), one by one, with the section of
-// each. The tests run the cores. Where Halley differs from Dynamo, the name of the test says so.
+// The promises of Dynamo (DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store",
+// SOSP 2007), one by one, with the section of each. The tests run the cores. Where Halley differs
+// from Dynamo, the name of the test says so.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NODE_DEFAULTS, Ring } from '@halley/cores'

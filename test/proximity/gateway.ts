@@ -1,4 +1,5 @@
-// A node for main.ts. Each line of input restarts its gateway with these options. A line of output says that it knows the other two.
+// A node for main.ts. Each line of input restarts its gateway with these options. A line of output
+// says that it knows the other two.
 import { createInterface } from 'node:readline'
 import { type Bittorrent, startBittorrent } from '@halley/bittorrent'
 import { createNode } from 'halley'

@@ -1,5 +1,6 @@
-// Measures proximity with libtorrent. Three regions are network namespaces 100 ms apart, each with a gateway. Clients join a swarm in turn,
-// and the first five peers that each dials may be at most half as far as random ones. The gateways time their clients, so it needs a calm machine.
+// Measures proximity with libtorrent. Three regions are network namespaces 100 ms apart, each with
+// a gateway. Clients join a swarm in turn, and the first five peers that each dials may be at most
+// half as far as random ones. The gateways time their clients, so it needs a calm machine.
 //
 //   node test/proximity/main.ts [WAY …]
 import assert from 'node:assert/strict'
@@ -16,11 +17,16 @@ if (!isInside()) process.exit(enterInternet())
 const REGIONS = [0, 1, 2]
 /** The founders are not measured, since they find fewer than five neighbours. */
 const CLIENTS = { founders: 24, all: 54, gapMs: 300 }
-/** Time for a client to join the DHT and announce itself, which it repeats only after 15 minutes. */
+/**
+ * Time for a client to join the DHT and announce itself, which it repeats only after 15 minutes.
+ */
 const ANNOUNCE_MS = 6_000
 const DIALS = 5
 const ORDINARY_NODES = 12
-/** Hosts are numbered across the regions: the clients, the ordinary nodes, four more clients, and the gateways. */
+/**
+ * Hosts are numbered across the regions: the clients, the ordinary nodes, four more clients, and
+ * the gateways.
+ */
 const FIRST = { ordinary: CLIENTS.all, spare: CLIENTS.all + ORDINARY_NODES, gateway: 90 }
 
 /** Each host has a /24 of its own, as libtorrent's routing table demands. */
@@ -104,7 +110,10 @@ async function startGateways(bootstrap: string[]): Promise<void> {
   await Promise.all(starts)
 }
 
-/** A peer is either in the client's region or 100 ms away, so the ratio of distances is that of the shares of far peers. */
+/**
+ * A peer is either in the client's region or 100 ms away, so the ratio of distances is that of the
+ * shares of far peers.
+ */
 async function measure(clientOf: (magnet: string, host: number) => object): Promise<number> {
   const magnet = newMagnet()
   for (const host of range(CLIENTS.all)) {
@@ -125,7 +134,10 @@ async function measure(clientOf: (magnet: string, host: number) => object): Prom
   return areFar.filter(Boolean).length / areFar.length / (2 / 3)
 }
 
-/** Lets the gateways join ordinary nodes, and checks that their clients and those of an ordinary node find each other, whoever comes first. */
+/**
+ * Lets the gateways join ordinary nodes, and checks that their clients and those of an ordinary
+ * node find each other, whoever comes first.
+ */
 async function joinMainline(): Promise<void> {
   const entry = ipOf(FIRST.ordinary)
   for (const host of range(ORDINARY_NODES, FIRST.ordinary)) {

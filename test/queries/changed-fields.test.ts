@@ -1,5 +1,5 @@
-// Query functions while a deploy changes the fields of an index: they keep answering, and show nothing that the new code hides
-// (docs/build/indexes.md).
+// Query functions while a deploy changes the fields of an index: they keep answering, and show
+// nothing that the new code hides (docs/build/indexes.md).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'

@@ -1,4 +1,5 @@
-// The code of a class that runs at a client's node sees the time of the majority, as its methods do (docs/build/timers.md#wrong-clocks).
+// The code of a class that runs at a client's node sees the time of the majority, as its methods do
+// (docs/build/timers.md#wrong-clocks).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'

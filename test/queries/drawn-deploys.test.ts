@@ -1,5 +1,6 @@
-// Draws deploys, shares and rollbacks that add, rename, convert and remove indexed fields, with calls, imports, crashes and partitions in
-// between. Every edition of the class lists the same thing, so each result of a query, called or watched, must be that list or an error.
+// Draws deploys, shares and rollbacks that add, rename, convert and remove indexed fields, with
+// calls, imports, crashes and partitions in between. Every edition of the class lists the same
+// thing, so each result of a query, called or watched, must be that list or an error.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/model'
@@ -63,7 +64,10 @@ const CODES = await Promise.all(EDITIONS.map((edition) => classCode(sourceOf(edi
 
 const [FIRST_LOTS, STEPS] = [24, 14]
 
-/** The lot with the number n costs n euros, and is private if n is odd. Returns the wrong results, and what has happened. */
+/**
+ * The lot with the number n costs n euros, and is private if n is odd. Returns the wrong results,
+ * and what has happened.
+ */
 async function simulate(
   seed: number,
   mayMiss = false

@@ -1,5 +1,6 @@
-// The live pages of `usePaginatedQuery`, compared with a plain model. The pages and cursors are a node's real ones. The groups are a sorted
-// list, and the watches report in a drawn order. Set SEEDS for a wider search.
+// The live pages of `usePaginatedQuery`, compared with a plain model. The pages and cursors are a
+// node's real ones. The groups are a sorted list, and the watches report in a drawn order. Set
+// SEEDS for a wider search.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'

@@ -1,5 +1,5 @@
-// Query functions and indexes through the client, plain HTTP, the commands and a browser: three real nodes, with tokens and an identity
-// provider.
+// Query functions and indexes through the client, plain HTTP, the commands and a browser: three
+// real nodes, with tokens and an identity provider.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { type TestContext, test } from 'node:test'

@@ -1,4 +1,5 @@
-// Query functions in the test network: calling and watching them, what they may do, and what watchers share.
+// Query functions in the test network: calling and watching them, what they may do, and what
+// watchers share.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createTestNetwork, type TestNode } from '@halley/testing'

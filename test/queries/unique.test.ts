@@ -1,4 +1,5 @@
-// Unique indexes in the test network. The simulator tries them under faults (packages/measuring/simulator/src/ordered/signups.ts).
+// Unique indexes in the test network. The simulator tries them under faults
+// (packages/measuring/simulator/src/ordered/signups.ts).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Value } from '@halley/model'

@@ -1,4 +1,5 @@
-// Walks all error codes through rooms and watches. A scripted gateway fails with one code for a while, and then works again.
+// Walks all error codes through rooms and watches. A scripted gateway fails with one code for a
+// while, and then works again.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
@@ -17,8 +18,8 @@ const CODES = [...new Set([...Object.keys(STATUSES), ...Object.keys(CLIENT_ERROR
 const DELIBERATE = ['DISCONNECTED', 'PROOF_INVALID', 'REFUSED', 'RIGHT_MISSING', 'TOKEN_INVALID']
 
 /**
- * Each instance follows the script in its id, such as `ok,BUSY,BUSY`: one step for each request, and then it works. After `ok`, the
- * request succeeds and is then lost.
+ * Each instance follows the script in its id, such as `ok,BUSY,BUSY`: one step for each request,
+ * and then it works. After `ok`, the request succeeds and is then lost.
  */
 async function scripted(t: TestContext) {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 })

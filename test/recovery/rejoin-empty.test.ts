@@ -1,4 +1,5 @@
-// A cluster's first node has lost its folder, and its program makes requests before a node of that cluster comes by. None of them is an acknowledged write.
+// A cluster's first node has lost its folder, and its program makes requests before a node of that
+// cluster comes by. None of them is an acknowledged write.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createUser, ownedKeys } from '@halley/client'
@@ -8,7 +9,9 @@ import { type Counter, counterCode } from '../support/class-code.ts'
 import { freePort } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
 
-/** Leaves the stopped node b of a cluster that has data, and returns the address of its first node. */
+/**
+ * Leaves the stopped node b of a cluster that has data, and returns the address of its first node.
+ */
 async function formerCluster(nodes: Nodes) {
   const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
   await nodes.start('a', { listen })

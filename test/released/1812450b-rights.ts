@@ -1,5 +1,6 @@
-// What 1812450b stored follows today's rule: only its creator may deploy to an object or a class, or delete it if
-// it has no onDelete. That release did not have the rule, so its archive has no such steps.
+// What 1812450b stored follows today's rule: only its creator may deploy to an object or a class,
+// or delete it if it has no onDelete. That release did not have the rule, so its archive has no
+// such steps.
 import type { TestContext } from 'node:test'
 import { checkStep, type Step, type Target } from './1812450b-steps.ts'
 
@@ -65,7 +66,10 @@ export async function checkMembersRights(t: TestContext, target: Target): Promis
   ])
 }
 
-/** Both objects have an onDelete that refuses everybody, and the owner of the first has renounced it. */
+/**
+ * Both objects have an onDelete that refuses everybody, and the owner of the first has renounced
+ * it.
+ */
 async function checkForce(check: ReturnType<typeof checker>): Promise<void> {
   const steps = [
     { do: 'delete', ...CREATOR, fails: 'REFUSED' },

@@ -1,5 +1,5 @@
-// Performs the steps that the expected.json of 1812450b lists for each entry, and checks their results. Its
-// section `about` describes the steps.
+// Performs the steps that the expected.json of 1812450b lists for each entry, and checks their
+// results. Its section `about` describes the steps.
 import assert from 'node:assert/strict'
 import { inspect } from 'node:util'
 import type { Client, GetResult, User } from '@halley/client'
@@ -35,7 +35,10 @@ export interface Step {
   readonly atLeast?: Record<string, number>
   readonly somewhere?: readonly string[]
   readonly fails?: string
-  /** The index of the node that gets a write. The archive's own steps all use the first, which stored its entries. */
+  /**
+   * The index of the node that gets a write. The archive's own steps all use the first, which
+   * stored its entries.
+   */
   readonly through?: number
 }
 
@@ -184,7 +187,10 @@ function compare(
   }
 }
 
-/** Since that release, an object with an onGet shows a stranger when its timers are due, but not their names. */
+/**
+ * Since that release, an object with an onGet shows a stranger when its timers are due, but not
+ * their names.
+ */
 function compareWithoutNames(step: Step, found: unknown): void {
   const { timers: wanted = {}, ...gives } = step.gives ?? {}
   compare({ ...step, gives }, found)

@@ -1,4 +1,5 @@
-// Prints the peers of a topic as JSON, once it has found some. It runs apart, for its shifted clock.
+// Prints the peers of a topic as JSON, once it has found some. It runs apart, for its shifted
+// clock.
 //
 //   node 1812450b-visitor.ts ADDRESS TOPIC
 import assert from 'node:assert/strict'

@@ -1,6 +1,7 @@
-// Real nodes start on the data folders that two networks of 1812450b (0.9.0) left: `private` was killed, and
-// `open` was stopped. Every entry of the archive's expected.json must hold there, and also in an empty node
-// that has imported its export or restored its backup. Afterwards, what is stored has to obey its creator.
+// Real nodes start on the data folders that two networks of 1812450b (0.9.0) left: `private` was
+// killed, and `open` was stopped. Every entry of the archive's expected.json must hold there, and
+// also in an empty node that has imported its export or restored its backup. Afterwards, what is
+// stored has to obey its creator.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -29,7 +30,9 @@ interface Running {
   readonly tracker?: string | undefined
 }
 
-/** Entries that are checked at the same time. Many wait for a timer, or for the two sides to meet. */
+/**
+ * Entries that are checked at the same time. Many wait for a timer, or for the two sides to meet.
+ */
 const CONCURRENCY = { concurrency: 8 }
 
 for (const name of ['private', 'open'])

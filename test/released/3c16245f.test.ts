@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that three networks of 3c16245f (0.5.0) left, which hold what was new in that release. They must serve
-// all that the archive's expected.json lists, and finish what was pending.
+// Real nodes start on the data folders that three networks of 3c16245f (0.5.0) left, which hold
+// what was new in that release. They must serve all that the archive's expected.json lists, and
+// finish what was pending.
 import assert from 'node:assert/strict'
 import { basename, join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'

@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that two networks of 687cd01b left: `xor` was stopped, and `ring` was killed. They must serve all
-// that the archive's expected.json lists, and finish what was pending.
+// Real nodes start on the data folders that two networks of 687cd01b left: `xor` was stopped, and
+// `ring` was killed. They must serve all that the archive's expected.json lists, and finish what
+// was pending.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -208,7 +209,10 @@ for (const placement of PLACEMENTS)
     })
   })
 
-/** Unpacks a network and starts its nodes, two minutes after they ended by all clocks. `webhooks` has what the shop receives. */
+/**
+ * Unpacks a network and starts its nodes, two minutes after they ended by all clocks. `webhooks`
+ * has what the shop receives.
+ */
 async function open(t: TestContext, placement: Placement) {
   const folder = unpack(t, '687cd01b')
   const expected = JSON.parse(readFileSync(join(folder, 'expected.json'), 'utf8')) as Expected

@@ -1,4 +1,5 @@
-// Checks the objects with an owner that both networks of a33835a3.test.ts have: always-writable ones in `open`, and ordered ones in `private`.
+// Checks the objects with an owner that both networks of a33835a3.test.ts have: always-writable
+// ones in `open`, and ordered ones in `private`.
 import assert from 'node:assert/strict'
 import { proveOwner } from 'halley'
 import { eventually } from '../support/wait.ts'

@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that two networks of a33835a3 (0.7.0) left, which hold what was new in that release. They must serve
-// all that the archive's expected.json lists. Its backups must be restored and replaced, and its series of crawls continued.
+// Real nodes start on the data folders that two networks of a33835a3 (0.7.0) left, which hold what
+// was new in that release. They must serve all that the archive's expected.json lists. Its backups
+// must be restored and replaced, and its series of crawls continued.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -237,7 +238,8 @@ async function checkSeries(t: TestContext): Promise<void> {
   assert.deepEqual(table('crawls'), crawls)
   assert.deepEqual(table('sessions'), sessions)
 
-  // The crawler dials the addresses in its journal again. The archive lacks those nodes, so a new one listens at all three.
+  // The crawler dials the addresses in its journal again. The archive lacks those nodes, so a new
+  // one listens at all three.
   const listen = [27941, 27942, 27943].map((port) => `/ip4/127.0.0.1/tcp/${port}`)
   mkdirSync(join(folder, 'crawled/data'), { recursive: true })
   writeFileSync(join(folder, 'crawled/node.json'), JSON.stringify({ listen }))

@@ -1,5 +1,5 @@
-// Three machines of the archive and of the topics store data with a release. Today's `halley serve` then has
-// to serve it from the same folders.
+// Three machines of the archive and of the topics store data with a release. Today's `halley serve`
+// then has to serve it from the same folders.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// The archives of this folder have the data of whole networks, and an expected.json whose section `about` explains each entry.
+// The archives of this folder have the data of whole networks, and an expected.json whose section
+// `about` explains each entry.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -9,7 +10,10 @@ import { LIMIT_MS } from '../support/wait.ts'
 export const PLACEMENTS = ['xor', 'ring'] as const
 export type Placement = (typeof PLACEMENTS)[number]
 
-/** Timers and messages wait for the lease of an import. Up to a minute of it is left, because it does not run while its group is down. */
+/**
+ * Timers and messages wait for the lease of an import. Up to a minute of it is left, because it
+ * does not run while its group is down.
+ */
 export const PENDING_MS = 60_000 + LIMIT_MS
 
 /** Unpacks the archive of a release into a temporary folder, and returns that. */

@@ -1,4 +1,5 @@
-// Checks the values and single objects of the network `loaded` in bbe72deb.test.ts, whose nodes were killed while 32 clients wrote.
+// Checks the values and single objects of the network `loaded` in bbe72deb.test.ts, whose nodes
+// were killed while 32 clients wrote.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'

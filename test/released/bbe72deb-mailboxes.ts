@@ -1,5 +1,6 @@
-// Checks the mailboxes of bbe72deb.test.ts, which both sides of a partition have changed. The sides of met/NAME have met under 0.8.0. Those
-// of apart/NAME meet in the test, so today's code merges them by the histories and tombstones that 0.8.0 has stored.
+// Checks the mailboxes of bbe72deb.test.ts, which both sides of a partition have changed. The sides
+// of met/NAME have met under 0.8.0. Those of apart/NAME meet in the test, so today's code merges
+// them by the histories and tombstones that 0.8.0 has stored.
 import assert from 'node:assert/strict'
 import type { User } from '@halley/client'
 import { proveOwner } from 'halley'
@@ -58,7 +59,10 @@ export async function hasMailboxes(target: Target, group: Group, isOpen = false)
   }
 }
 
-/** Deploys edition 3, which recovers the stranded letter, and which only the owner may give to its mailboxes. */
+/**
+ * Deploys edition 3, which recovers the stranded letter, and which only the owner may give to its
+ * mailboxes.
+ */
 export async function deploysMailboxes(target: Target, group: Group): Promise<void> {
   const { ask, client, expected, folder, shiftMs } = target
   const code = readJson(folder, 'expected.json')
@@ -91,7 +95,10 @@ export async function deploysMailboxes(target: Target, group: Group): Promise<vo
   }
 }
 
-/** A write on top of a version that 0.8.0 has stored, or that was merged from such versions, replaces it. */
+/**
+ * A write on top of a version that 0.8.0 has stored, or that was merged from such versions,
+ * replaces it.
+ */
 export async function addsLetters(target: Target, group: Group): Promise<void> {
   for (const name of Object.keys(target.expected.says)) {
     const key = `${group}/${name}`
@@ -105,7 +112,9 @@ export async function addsLetters(target: Target, group: Group): Promise<void> {
   }
 }
 
-/** Two homes may merge at the same time. That leaves two equal versions, which a get shows as one. */
+/**
+ * Two homes may merge at the same time. That leaves two equal versions, which a get shows as one.
+ */
 async function versionsOf(target: Target, key: string) {
   const versions = (await settled(target, key)).filter(({ kind }) => kind === 'value')
   return {

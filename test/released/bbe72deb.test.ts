@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that three killed networks of bbe72deb (0.8.0) left, which hold what was new in that release, and what
-// a load leaves. They must serve all that the archive's expected.json lists. Its export and its backups must be restored.
+// Real nodes start on the data folders that three killed networks of bbe72deb (0.8.0) left, which
+// hold what was new in that release, and what a load leaves. They must serve all that the archive's
+// expected.json lists. Its export and its backups must be restored.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -87,7 +88,9 @@ describe('the networks of bbe72deb', { concurrency: 2 }, () => {
   test('backups', checkBackups)
 })
 
-/** A hint whose home stays away for too long goes to the other homes instead, so both ends count. */
+/**
+ * A hint whose home stays away for too long goes to the other homes instead, so both ends count.
+ */
 async function checkHints(
   t: TestContext,
   { nodes, options, start }: Stored<Loaded>
@@ -120,7 +123,8 @@ async function checkTracker({ tracker }: Loaded): Promise<void> {
   const refusal = (await announce(7666)).get('failure reason') as Uint8Array
   assert.equal(Buffer.from(refusal).toString(), 'not you')
 
-  // Only a strict object is asked about a client that wants no peers. The next such client shows that both have been dealt with.
+  // Only a strict object is asked about a client that wants no peers. The next such client shows
+  // that both have been dealt with.
   for (const port of [7666, 7003]) await announce(port, '&numwant=0')
   await eventually(async () => assert.deepEqual(await portsOffered(), [7001, 7002, 7003]))
 }
@@ -146,7 +150,10 @@ async function checkRuns({ ask, client, expected, servingGroups }: Stored<Loaded
   assert.deepEqual(runs.map(({ id }) => id).sort(), Object.keys(expected.runs).sort())
 }
 
-/** Starts the other side. Requests then go to node-1, which has put the objects, and so may deploy to them on an open network. */
+/**
+ * Starts the other side. Requests then go to node-1, which has put the objects, and so may deploy
+ * to them on an open network.
+ */
 async function withAllNodes(t: TestContext, lone: Stored<Crossed>): Promise<Stored<Crossed>> {
   const nodes = [...(await Promise.all(['node-1', 'node-2'].map(lone.start))), ...lone.nodes]
   await acquainted(nodes, lone.options.token)

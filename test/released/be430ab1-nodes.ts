@@ -1,4 +1,5 @@
-// Starts real nodes for the archive of be430ab1 (0.3.0): on the data folders of one of its clusters, or empty, for its backups.
+// Starts real nodes for the archive of be430ab1 (0.3.0): on the data folders of one of its
+// clusters, or empty, for its backups.
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import type { RunStatus } from '@halley/client'

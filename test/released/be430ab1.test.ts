@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that two clusters of be430ab1 (0.3.0) left: `xor` was stopped, and `ring` was killed. They must
-// serve all that the archive's expected.json lists, and finish what was pending. So must a new node that gets a backup of either.
+// Real nodes start on the data folders that two clusters of be430ab1 (0.3.0) left: `xor` was
+// stopped, and `ring` was killed. They must serve all that the archive's expected.json lists, and
+// finish what was pending. So must a new node that gets a backup of either.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -283,7 +284,10 @@ function ended({ client }: Cluster, id: string) {
   return until(hasEnded, `the run ${id} to end`, PENDING_MS)
 }
 
-/** The result's `seen` comes from the run's variables, so it equals the stored progress only if the replay was exact. */
+/**
+ * The result's `seen` comes from the run's variables, so it equals the stored progress only if the
+ * replay was exact.
+ */
 async function completes(
   cluster: Cluster,
   id: string,

@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that four networks of ec452fce (0.6.0) left, which hold what was new in that release. They must serve
-// all that the archive's expected.json lists, and finish what was pending.
+// Real nodes start on the data folders that four networks of ec452fce (0.6.0) left, which hold what
+// was new in that release. They must serve all that the archive's expected.json lists, and finish
+// what was pending.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
@@ -195,7 +196,8 @@ const settingsOf = ({ folder }: Stored<Tracker>) => readJson(folder, 'tracker/no
 async function checkSavedLists(network: Stored<Tracker>): Promise<void> {
   const { expected, ask } = network
   const { tracker } = settingsOf(network)
-  // Without a quorum, a gateway refuses an announcement until it has peers to offer. The object hides the port 7003.
+  // Without a quorum, a gateway refuses an announcement until it has peers to offer. The object
+  // hides the port 7003.
   await eventually(async () => {
     await Promise.allSettled(
       [7001, 7003].map((port) => portsOffered(tracker, expected.keys[0]!, 'new', port))

@@ -1,4 +1,5 @@
-// The runs of workflows that the private network of f6bb5149 (0.4.0) has left. Each must continue where it was, and repeat no step.
+// The runs of workflows that the private network of f6bb5149 (0.4.0) has left. Each must continue
+// where it was, and repeat no step.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { cleansUp, ended, hasStatus } from './checks.ts'
@@ -60,7 +61,8 @@ async function completes(
   if (id === 'signals') await upgrade('trip', "\nexport const rules = '0.5'")
   for (const [name, value] of signals) await run.signal(name, value)
   const { result, error } = await ended(run)
-  // `seen` comes from the run's variables, so it equals the stored progress only if the replay was exact.
+  // `seen` comes from the run's variables, so it equals the stored progress only if the replay was
+  // exact.
   assert.deepEqual(
     { result, error },
     { result: { edition: 2, seen: status.progress, got }, error: undefined }

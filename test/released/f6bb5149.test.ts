@@ -1,5 +1,6 @@
-// Real nodes start on the data folders that two networks of f6bb5149 (0.4.0) left: `private` was killed, and `open` was stopped. They must
-// serve all that the archive's expected.json lists, and finish what was pending. No check changes what another reads, so all run at once.
+// Real nodes start on the data folders that two networks of f6bb5149 (0.4.0) left: `private` was
+// killed, and `open` was stopped. They must serve all that the archive's expected.json lists, and
+// finish what was pending. No check changes what another reads, so all run at once.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -186,7 +187,10 @@ async function checkOwners({ expected, ask, text, deploy }: Network<'open'>): Pr
   assert.equal((await statusOf('free')).owner, undefined)
 }
 
-/** The stored networks run these bundles already. A test network shows that they can still be deployed, and has a server of steps. */
+/**
+ * The stored networks run these bundles already. A test network shows that they can still be
+ * deployed, and has a server of steps.
+ */
 async function checkBundles(t: TestContext): Promise<void> {
   const compiled = join(unpack(t, 'f6bb5149'), 'compiled')
   const secret = `whsec_${Buffer.alloc(32).toString('base64')}`

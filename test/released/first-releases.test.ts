@@ -1,5 +1,5 @@
-// Real nodes start on the data folders of the first two releases, which had only always-writable objects.
-// Each left two networks: `xor` was stopped, and `ring` was killed.
+// Real nodes start on the data folders of the first two releases, which had only always-writable
+// objects. Each left two networks: `xor` was stopped, and `ring` was killed.
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Real nodes on the data folders of an archive, the destination of their webhooks, and the ways to talk to them.
+// Real nodes on the data folders of an archive, the destination of their webhooks, and the ways to
+// talk to them.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -40,7 +41,8 @@ export function startStored(
   renameSync(join(folder, 'data'), processes.folderOf(name))
   const [listen, ...further] = settings.listen
   const listens = further.flatMap((address: string) => ['--listen', address])
-  // The nodes remember each other at these ports, which another test or an outgoing connection may have for a while.
+  // The nodes remember each other at these ports, which another test or an outgoing connection may
+  // have for a while.
   const start = () =>
     processes.start(name, [], ['--config', config, '--moved', ...listens, ...flags], {
       listen,
@@ -53,7 +55,10 @@ function unlessPortInUse(error: Error): undefined {
   if (!error.message.includes('PORT_IN_USE')) throw error
 }
 
-/** Starts the destination `shop` for these classes. Returns the flags that name it, and a list of what it receives. */
+/**
+ * Starts the destination `shop` for these classes. Returns the flags that name it, and a list of
+ * what it receives.
+ */
 export async function startShop(t: TestContext, folder: string, classes: readonly string[]) {
   const received: Received[] = []
   const shop = createServer(async (request, response) => {
@@ -105,7 +110,10 @@ interface Inspected {
   readonly quorum: { readonly n: number }
 }
 
-/** Returns the versions of an always-writable object, and throws unless all homes have the same ones. */
+/**
+ * Returns the versions of an always-writable object, and throws unless all homes have the same
+ * ones.
+ */
 export async function settled(
   { ask }: Pick<Connection, 'ask'>,
   key: string

@@ -14,7 +14,8 @@ export type Stored<Expected> = Awaited<
 >
 
 /**
- * Unpacks the archive, and starts the `first` nodes a few minutes after they have ended, by their clocks.
+ * Unpacks the archive, and starts the `first` nodes a few minutes after they have ended, by their
+ * clocks.
  * @param senders the classes that may reach the destination `shop`
  */
 export async function openStored<Expected extends { readonly openAt: number }>(
@@ -49,7 +50,10 @@ export async function openStored<Expected extends { readonly openAt: number }>(
         body
       })
     })
-  /** Compiles edition 3 of a class with today's compiler, and deploys it. @param more further source */
+  /**
+   * Compiles edition 3 of a class with today's compiler, and deploys it.
+   * @param more further source
+   */
   const upgrade = async (className: string, more = '') =>
     deploy(className, await classCode(text(`sources/3/${className}.ts`) + more))
   /** What `show()` of an instance returns. */

@@ -17,7 +17,8 @@ export interface Stat {
 /** @param folder such as `/proc/self` */
 export function readStat(folder: string): Stat {
   const text = readFileSync(`${folder}/stat`, 'utf8')
-  // The fields have their numbers from proc_pid_stat(5). The second one is a name in parentheses, which may contain spaces.
+  // The fields have their numbers from proc_pid_stat(5). The second one is a name in parentheses,
+  // which may contain spaces.
   const fromThird = text.slice(text.lastIndexOf(')') + 2).split(' ')
   const field = (number: number) => Number(fromThird[number - 3])
   return {

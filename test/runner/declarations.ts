@@ -1,8 +1,9 @@
 // What test files import in place of `node:test`, when they share a process (file-suite.ts).
 //
-// A suite has to declare its tests and hooks from its own function. Node does not document where they go if that function awaits an import,
-// nor when it knows them all. So this module records what a file declares while it loads, and repeats it later in one synchronous step.
-// At all other times, it passes each call on to `node:test`.
+// A suite has to declare its tests and hooks from its own function. Node does not document where
+// they go if that function awaits an import, nor when it knows them all. So this module records
+// what a file declares while it loads, and repeats it later in one synchronous step. At all other
+// times, it passes each call on to `node:test`.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import * as node from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -24,7 +25,10 @@ let loading: Recording | undefined
 /** The suite whose function is running. */
 const inSuite = new AsyncLocalStorage<Recording>()
 
-/** Runs `load`, and returns a suite function that declares the same. If `load` has failed, that function then throws its error. */
+/**
+ * Runs `load`, and returns a suite function that declares the same. If `load` has failed, that
+ * function then throws its error.
+ */
 export async function recordFile(load: () => Promise<unknown>): Promise<() => void> {
   const outer = loading
   const recording: Recording = { declarations: [], suites: [] }
@@ -51,7 +55,9 @@ function current(): Recording | undefined {
   return loading && (inSuite.getStore() ?? loading)
 }
 
-/** A file may load other files (test/open/features.test.ts). Their declarations then join its own. */
+/**
+ * A file may load other files (test/open/features.test.ts). Their declarations then join its own.
+ */
 function replay({ declarations }: Recording): void {
   const parent = current()
   if (parent) parent.declarations.push(...declarations)
@@ -73,7 +79,10 @@ function recorded(
   }
 }
 
-/** Node reports the line that calls it as the place of a test. This returns a function that seems to be in the line of the test file. */
+/**
+ * Node reports the line that calls it as the place of a test. This returns a function that seems to
+ * be in the line of the test file.
+ */
 function fromPlaceOfCaller(declare: Declare): (words: unknown[]) => unknown {
   const [_here, _recorded, caller] = getCallSites(3)
   const { scriptName = '', lineNumber = 1 } = caller ?? {}
@@ -85,7 +94,10 @@ function fromPlaceOfCaller(declare: Declare): (words: unknown[]) => unknown {
   )
 }
 
-/** Runs the function of a suite at once, as Node would, and replaces it by the replay of its declarations. */
+/**
+ * Runs the function of a suite at once, as Node would, and replaces it by the replay of its
+ * declarations.
+ */
 function recordSuite(words: unknown[], parent: Recording): unknown[] {
   if (words.some((word) => (word as node.TestOptions | undefined)?.skip)) return words
   return words.map((word) => {

@@ -1,5 +1,5 @@
-// Starts a process together with all that it starts itself, so that they can be ended at once. This is a process group, or on Windows the
-// tree of its children.
+// Starts a process together with all that it starts itself, so that they can be ended at once. This
+// is a process group, or on Windows the tree of its children.
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
@@ -14,7 +14,10 @@ export function startGroup(
   return spawn(program, words, { ...options, detached: !ON_WINDOWS, windowsHide: true })
 }
 
-/** Gives the group the lowest priority. Linux shares the cores among sessions first, and each group is one: see autogroup in sched(7). */
+/**
+ * Gives the group the lowest priority. Linux shares the cores among sessions first, and each group
+ * is one: see autogroup in sched(7).
+ */
 export function giveWay({ pid }: ChildProcess): void {
   if (pid === undefined) return
   const lowest = constants.priority.PRIORITY_LOW
@@ -23,7 +26,8 @@ export function giveWay({ pid }: ChildProcess): void {
   try {
     if (existsSync(session)) writeFileSync(session, String(lowest))
   } catch (error) {
-    // Only root may do this more often than every 100 ms. That happens when fillers start side by side, after all other jobs.
+    // Only root may do this more often than every 100 ms. That happens when fillers start side by
+    // side, after all other jobs.
     if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
   }
 }

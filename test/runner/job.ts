@@ -1,7 +1,9 @@
-// Runs one job: a step, or some test files. Whatever the job does, it ends with a result, and none of its processes is left.
+// Runs one job: a step, or some test files. Whatever the job does, it ends with a result, and none
+// of its processes is left.
 //
-// Node has a time limit for single tests, but none for files. Its own runner waits forever if a file loops, leaves something open, or starts
-// a process that holds its output. So each job has a process group of its own, which is ended as a whole.
+// Node has a time limit for single tests, but none for files. Its own runner waits forever if a
+// file loops, leaves something open, or starts a process that holds its output. So each job has a
+// process group of its own, which is ended as a whole.
 import type { ChildProcess } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,13 +23,22 @@ export interface Job {
   readonly command: readonly string[]
   /** Variables besides those of the runner. */
   readonly env?: Readonly<Record<string, string>>
-  /** The job is ended after this time. For test files, the time begins again whenever a test begins or ends. */
+  /**
+   * The job is ended after this time. For test files, the time begins again whenever a test begins
+   * or ends.
+   */
   readonly minutes: number
-  /** How long its process may be idle before the tests of a file start (start-limit.ts). Default: START_S. */
+  /**
+   * How long its process may be idle before the tests of a file start (start-limit.ts). Default:
+   * START_S.
+   */
   readonly startSeconds?: number
   /** The test files that the command runs. A step has none, and its exit code is its verdict. */
   readonly files?: readonly string[]
-  /** Nothing in the job depends on real time, so it may run on the CPU time that other jobs leave (schedule.ts). */
+  /**
+   * Nothing in the job depends on real time, so it may run on the CPU time that other jobs leave
+   * (schedule.ts).
+   */
   readonly isFiller?: true
   /** Returns why the job cannot run on this machine, if so. */
   readonly skip?: () => string | undefined
@@ -51,7 +62,9 @@ export interface Observer {
 
 const SILENCE_S = Number(process.env.TEST_SILENCE_SECONDS ?? 600)
 
-/** The limit of a single test. That of silence is longer, because the message of a test says more. */
+/**
+ * The limit of a single test. That of silence is longer, because the message of a test says more.
+ */
 const TEST_MS = 9 * 60_000
 
 const START_S = 10
@@ -64,7 +77,10 @@ const END_LINES = 25
 
 const TEST_PROCESS = join(import.meta.dirname, 'test-process.ts')
 
-/** Selects tests by their tag (support/release.ts). The runner's own tests always run, and their names end with that of a file. */
+/**
+ * Selects tests by their tag (support/release.ts). The runner's own tests always run, and their
+ * names end with that of a file.
+ */
 const SELECTIONS = {
   all: [],
   untagged: ['--test-skip-pattern=\\[release\\]$'],

@@ -1,4 +1,5 @@
-// What a process of tests (test-process.ts) tells the runner (job.ts), as one line of JSON for each piece of news.
+// What a process of tests (test-process.ts) tells the runner (job.ts), as one line of JSON for each
+// piece of news.
 import { writeSync } from 'node:fs'
 
 export const NEWS_DESCRIPTOR = 3

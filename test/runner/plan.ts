@@ -3,7 +3,10 @@ import type { Job, Tier } from './job.ts'
 import { STEPS } from './steps.ts'
 import { jobsOfTier } from './tiers.ts'
 
-/** The steps come first, and then the jobs with the most files: a long job that starts late would end the run alone. */
+/**
+ * The steps come first, and then the jobs with the most files: a long job that starts late would
+ * end the run alone.
+ */
 export function stepsAndTests(tier: Tier): Job[] {
   const sizeOf = ({ files = [] }: Job) => files.length
   return [...STEPS[tier], ...jobsOfTier(tier).toSorted((a, b) => sizeOf(b) - sizeOf(a))]

@@ -1,4 +1,5 @@
-// The reporter of node:test in a process of tests (test-process.ts). It tells the runner (job.ts) the result of each test.
+// The reporter of node:test in a process of tests (test-process.ts). It tells the runner (job.ts)
+// the result of each test.
 import { join, relative } from 'node:path'
 import type { TestEvent } from 'node:test/reporters'
 import { LOADING, tell } from './news.ts'
@@ -12,7 +13,10 @@ const RUNNER = ['test-process.ts', 'file-suite.ts'].map((name) => join(import.me
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   /** The files for which no test has been reported. */
   const empty = new Set<string>()
-  /** The levels of nesting at which something has failed in the suites that are not reported yet. A suite comes after its tests. */
+  /**
+   * The levels of nesting at which something has failed in the suites that are not reported yet. A
+   * suite comes after its tests.
+   */
   const failedLevels = new Set<number>()
   let current = ''
   for await (const { type, data } of events) {
@@ -30,7 +34,8 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
       failedLevels.add(data.nesting)
       const { error } = data.details
       const thrown = error.cause instanceof Error ? error.cause : undefined
-      // A suite that has thrown nothing fails because of a test in it, or is cancelled with the suite around it. Those are reported.
+      // A suite that has thrown nothing fails because of a test in it, or is cancelled with the
+      // suite around it. Those are reported.
       const isPlaceholder = isOfRunner && data.nesting > 0
       if (data.details.type === 'suite' && !thrown && (hasFailedInside || isPlaceholder)) continue
       tell({ failed: { where, message: (thrown ?? error).message } })

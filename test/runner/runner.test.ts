@@ -1,4 +1,5 @@
-// Tests that `npm test` cannot pass by accident, and that it ends and names the culprit, whatever hangs.
+// Tests that `npm test` cannot pass by accident, and that it ends and names the culprit, whatever
+// hangs.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,14 +1,19 @@
-// Decides when the next job starts. Each core always has a job, and one more job starts whenever the cores have been idle.
+// Decides when the next job starts. Each core always has a job, and one more job starts whenever
+// the cores have been idle.
 //
-// Tests with real nodes spend much of their time waiting. With one job for each core they leave the cores idle, and with any fixed larger
-// number the jobs that compute starve the nodes. The time that is still idle goes to fillers, which run one at a time, at the lowest priority.
+// Tests with real nodes spend much of their time waiting. With one job for each core they leave the
+// cores idle, and with any fixed larger number the jobs that compute starve the nodes. The time
+// that is still idle goes to fillers, which run one at a time, at the lowest priority.
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import type { Job } from './job.ts'
 
 export const CORES = availableParallelism()
 
-/** Bounds the load when waiting jobs wake up. With twice as many jobs as cores, nodes were paused long enough to doubt their peers. */
+/**
+ * Bounds the load when waiting jobs wake up. With twice as many jobs as cores, nodes were paused
+ * long enough to doubt their peers.
+ */
 export const MAX_JOBS = Math.ceil(1.5 * CORES)
 
 /** One more job starts if half a core was idle for this long. */
@@ -41,7 +46,10 @@ export async function sideBySide(
   await Promise.all([filling, ...running])
 }
 
-/** How many cores are idle, or run fillers, during the next sample. A container sees all cores of its host, so the share is scaled to its own. */
+/**
+ * How many cores are idle, or run fillers, during the next sample. A container sees all cores of
+ * its host, so the share is scaled to its own.
+ */
 async function idleCores(): Promise<number> {
   const idleMs = () =>
     cpus().reduce((sum, { times }, _, { length }) => sum + (times.idle + times.nice) / length, 0)

@@ -1,16 +1,23 @@
 // Limits the time in which a process of tests has to start the tests of a file.
 //
-// Time on the clock says nothing here: on busy cores, a file that loads in a second can take a minute. So this counts only the time in which
-// neither the process nor one that it has started wants a core or the disk, and the CPU time that they have really had.
+// Time on the clock says nothing here: on busy cores, a file that loads in a second can take a
+// minute. So this counts only the time in which neither the process nor one that it has started
+// wants a core or the disk, and the CPU time that they have really had.
 import { readdirSync } from 'node:fs'
 import { readStat, type Stat } from './cpu.ts'
 
 const SAMPLE_MS = 500
 
-/** A file may compute this many times as long as it may wait. Systems that do not show the difference get this much time on the clock. */
+/**
+ * A file may compute this many times as long as it may wait. Systems that do not show the
+ * difference get this much time on the clock.
+ */
 const COMPUTING_FACTOR = 6
 
-/** Calls `onExceeded` with what the process has done instead. Returns a function that lifts the limit. */
+/**
+ * Calls `onExceeded` with what the process has done instead. Returns a function that lifts the
+ * limit.
+ */
 export function limitStart(
   pid: number,
   seconds: number,

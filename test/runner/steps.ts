@@ -4,7 +4,9 @@ import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
 import { PART_NAMES } from '../support/parts.ts'
 import type { Job, Tier } from './job.ts'
 
-/** Each further checker would repeat much of the first one's work, and other jobs fill the cores. */
+/**
+ * Each further checker would repeat much of the first one's work, and other jobs fill the cores.
+ */
 const TSC = 'node node_modules/typescript/bin/tsc --checkers 1'
 
 /** A release simulates worlds that nobody has run before. */

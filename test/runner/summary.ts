@@ -12,7 +12,9 @@ export interface Run {
   readonly cpuSeconds: number | undefined
 }
 
-/** How the reason of a skip begins if no installation would help, as in "this machine has no ::1". */
+/**
+ * How the reason of a skip begins if no installation would help, as in "this machine has no ::1".
+ */
 const BEYOND_THE_MACHINE = 'this machine '
 
 /** How many lines of each failure's message are shown. Its log has the others. */

@@ -1,4 +1,5 @@
-// Tests what the runner needs of node:test. This file is in the quick tier, so that it runs on every version of Node that CI covers.
+// Tests what the runner needs of node:test. This file is in the quick tier, so that it runs on
+// every version of Node that CI covers.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'

@@ -1,10 +1,12 @@
-// node test-process.ts FILE …: runs test files one after the other in this process, and tells the runner (job.ts) what happens.
+// node test-process.ts FILE …: runs test files one after the other in this process, and tells the
+// runner (job.ts) what happens.
 //
-// A file is imported only after the last hook of the file before it, and without that file's mocks, environment variables and current folder.
-// The files still share the modules that they import. Their results go through reporter.ts.
+// A file is imported only after the last hook of the file before it, and without that file's mocks,
+// environment variables and current folder. The files still share the modules that they import.
+// Their results go through reporter.ts.
 //
-// The order rests on two rules of node:test: top-level tests and suites run one at a time, and the promise of a top-level test is fulfilled
-// when it has ended.
+// The order rests on two rules of node:test: top-level tests and suites run one at a time, and the
+// promise of a top-level test is fulfilled when it has ended.
 import { subscribe } from 'node:diagnostics_channel'
 import { flushCompileCache, syncBuiltinESMExports } from 'node:module'
 import { mock, test } from 'node:test'
@@ -18,7 +20,10 @@ const GRACE_MS = Number(process.env.TEST_SILENCE_SECONDS ?? 600) * 50
 // The modules that tests import must not take these for their own arguments.
 const files = process.argv.splice(2)
 
-/** Tells which tests are running. A reporter would learn of a test too late, if that blocks the thread. */
+/**
+ * Tells which tests are running. A reporter would learn of a test too late, if that blocks the
+ * thread.
+ */
 function tellProgress(): void {
   type Traced = { readonly name: string; readonly type: 'test' | 'suite' }
   const running: string[] = []
@@ -35,7 +40,10 @@ function tellProgress(): void {
   })
 }
 
-/** Returns a function that charges everything from then on to another file. The first file also pays for the start of the process. */
+/**
+ * Returns a function that charges everything from then on to another file. The first file also pays
+ * for the start of the process.
+ */
 function tellCosts(): (next: string) => void {
   let since = { file: files[0] as string, wall: 0, cpu: 0 }
   const turnTo = (file: string): void => {
@@ -59,7 +67,10 @@ function tellCosts(): (next: string) => void {
   return turnTo
 }
 
-/** Returns a function that removes all mocks, and restores the environment and the current folder as they are now. */
+/**
+ * Returns a function that removes all mocks, and restores the environment and the current folder as
+ * they are now.
+ */
 function saveProcessState(): () => void {
   const env = { ...process.env }
   const folder = process.cwd()
@@ -87,7 +98,8 @@ for (const file of files) {
     restoreProcessState()
     turnTo(file)
     declareSuite = await loadAsSuite(file, () => tell({ started: true }))
-    // Node would save the compiled code only at the exit, too late for the jobs that start meanwhile.
+    // Node would save the compiled code only at the exit, too late for the jobs that start
+    // meanwhile.
     flushCompileCache()
   })
   tell({ starting: `${file} is loaded, but node:test does not run its suite` })

@@ -1,7 +1,8 @@
 // Sorts the test files into tiers, and those of a tier into jobs.
 //
-// A file is long if it starts a process, a browser or a real node, or listens on a socket. The sources show that: its own, and those of the
-// test helpers that it imports. A file that only computes is quick. The lists below name the exceptions.
+// A file is long if it starts a process, a browser or a real node, or listens on a socket. The
+// sources show that: its own, and those of the test helpers that it imports. A file that only
+// computes is quick. The lists below name the exceptions.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, matchesGlob, sep } from 'node:path'
 import { type Job, jobOfFiles, type Tier } from './job.ts'
@@ -13,18 +14,25 @@ const REAL =
   /from '(node:child_process|node:dgram|playwright-core)'|\b(createNode|createLibp2p\w*|start(Gateway|Bittorrent|Tracker|Mainline|LocalNetwork))\(|\.listen\(|new WebSocketServer\(/
 
 /**
- * A module may keep one timer for the whole process, as `fetch` does. If it sets that timer while timers are mocked, the timer never fires.
- * So files that mock timers share a process only with each other.
+ * A module may keep one timer for the whole process, as `fetch` does. If it sets that timer while
+ * timers are mocked, the timer never fires. So files that mock timers share a process only with
+ * each other.
  */
 const MOCKS_TIMERS = /\bmock\.timers\.enable\(/
 
-/** Files that start processes and are quick all the same, so that the quick tier touches every part of the product, and the runner. */
+/**
+ * Files that start processes and are quick all the same, so that the quick tier touches every part
+ * of the product, and the runner.
+ */
 const SMOKE: readonly string[] = [
   'packages/tools/cli/test/demo.test.ts',
   'test/runner/test-process.test.ts'
 ]
 
-/** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
+/**
+ * Files that are long although their sources do not show it: they compute for seconds, or let the
+ * product open sockets.
+ */
 const SLOW: readonly string[] = [
   'benchmarks/test/{bittorrent,breadth,compare,duel,failures,figures,keys,quick,scale,soak}.test.ts',
   'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
@@ -65,7 +73,10 @@ const SLOW: readonly string[] = [
   'test/released/journals/*.test.ts'
 ]
 
-/** Files that take so long that only a release waits for them. A cheaper test or a foreign client covers each subject with every change. */
+/**
+ * Files that take so long that only a release waits for them. A cheaper test or a foreign client
+ * covers each subject with every change.
+ */
 const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers,test/{pages,readmes}}.test.ts',
   'examples/{{auction,chat-room,job-queue,tracker}/simulated,trackerless/trackerless}.test.ts',
@@ -84,7 +95,10 @@ const SLOWEST: readonly string[] = [
   'test/upgrade/outdated.test.ts'
 ]
 
-/** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
+/**
+ * Shows that a file has tests for the release tier (support/release.ts), which it runs besides
+ * those of its own tier.
+ */
 const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
 /** Files that use a simulated network with real handlers. */
@@ -94,7 +108,10 @@ const SIMULATED =
 const CORES =
   'packages/*/{cores,model,membership,objects,order,request-path,replication,simulator}/test/**'
 
-/** The files of each pattern share processes, because loading and warming up their common code takes longer than most tests. */
+/**
+ * The files of each pattern share processes, because loading and warming up their common code takes
+ * longer than most tests.
+ */
 const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
   quick: [SIMULATED, 'sandbox/test/**', CORES, ALL],
   long: [
@@ -128,7 +145,10 @@ const ALONE: readonly string[] = [
   'packages/measuring/simulator/test/mutations.test.ts'
 ]
 
-/** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */
+/**
+ * The most files of a job. Long files take longer, and a job that outlasts the others leaves a core
+ * idle.
+ */
 const JOB_FILES = { quick: 200, long: 30 }
 
 export function jobsOfTier(tier: Tier): Job[] {

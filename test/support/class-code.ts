@@ -15,7 +15,10 @@ export async function classCode(text: string, packages?: string): Promise<string
   }
 }
 
-/** A counter whose `edition()` tells its code from that of other versions. @param members further members of the class */
+/**
+ * A counter whose `edition()` tells its code from that of other versions.
+ * @param members further members of the class
+ */
 export function counterCode(edition: number, members = ''): Promise<string> {
   return classCode(`export default class Counter {
     count = 0

@@ -1,8 +1,10 @@
-// Whole nodes in the simulator's world, for tests that name each node's role. Every key has the same preference list, versions are named
-// after their node (a1, b1), and handlers are plain functions. There is no anti-entropy, so a copy arrives only by the path under test.
+// Whole nodes in the simulator's world, for tests that name each node's role. Every key has the
+// same preference list, versions are named after their node (a1, b1), and handlers are plain
+// functions. There is no anti-entropy, so a copy arrives only by the path under test.
 //
 //   const cluster = new Cluster('ABCD')
-//   cluster.put('A', 'k', 'x')                 a client of A puts; every key's preference list is A, B, C, D
+//   cluster.put('A', 'k', 'x')                 a client of A puts; every key's preference list is
+//                                              A, B, C, D
 //   cluster.kill('B')                          messages to B are lost, and its peers are told
 //   cluster.get('C', 'k')                      → the response
 import assert from 'node:assert/strict'
@@ -115,7 +117,9 @@ export class Cluster {
     return id
   }
 
-  /** A client waits for a state of the object that it has not seen. What it gets is added to `seen`. */
+  /**
+   * A client waits for a state of the object that it has not seen. What it gets is added to `seen`.
+   */
   watch(at: NodeId, key: Key): void {
     this.#world.watch(at, { op: 'get', key }, this.#lastSeen, {
       shown: (seen) => {

@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 
-/** An empty folder that is removed after the test, once its other `after` hooks have stopped whatever uses the folder. */
+/**
+ * An empty folder that is removed after the test, once its other `after` hooks have stopped
+ * whatever uses the folder.
+ */
 export function temporaryFolder(t: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'halley-test-'))
   // Hooks run in the order in which they were added, so one that a hook adds runs last.

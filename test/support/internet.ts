@@ -1,13 +1,16 @@
-// A simulated Internet for tests: network namespaces around a backbone, some of them behind routers. All of it ends with this process.
+// A simulated Internet for tests: network namespaces around a backbone, some of them behind
+// routers. All of it ends with this process.
 //
 //     backbone ── server 12.10.0.2 and 2d00:10::2 …
 //              ── router 12.101.0.2 ── 192.168.1.0/24 and 2d00:101:0:1::/64 ── home 192.168.1.10 …
 //              ── carrier 12.102.0.2 ── 100.64.0.0/24 ── router 100.64.0.11 ── 192.168.1.0/24 ── home …
 //
-// The addresses are public ones, because libp2p and BitTorrent clients treat the ranges for documentation as private. So the backbone, in which
-// this process runs, must have no way out, and `new Internet()` checks that first. It drops packets for private addresses without an answer.
+// The addresses are public ones, because libp2p and BitTorrent clients treat the ranges for
+// documentation as private. So the backbone, in which this process runs, must have no way out, and
+// `new Internet()` checks that first. It drops packets for private addresses without an answer.
 //
-// All routers but those of carriers give their homes the same private addresses, as consumer routers do.
+// All routers but those of carriers give their homes the same private addresses, as consumer
+// routers do.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -31,7 +34,8 @@ import { setTimeout as pause } from 'node:timers/promises'
  *   symmetric         the same, and each destination sees a different source port
  *   forgetful         like port-restricted, but drops mappings after 30 idle seconds, also for TCP
  *
- * None admits inbound TCP connections, or packets of unknown connections. IPv6 is not translated, and its firewall admits only answers.
+ * None admits inbound TCP connections, or packets of unknown connections. IPv6 is not translated,
+ * and its firewall admits only answers.
  */
 export type Router = 'full-cone' | 'restricted' | 'port-restricted' | 'symmetric' | 'forgetful'
 
@@ -55,7 +59,10 @@ interface Line {
   readonly host: number
 }
 
-/** The public address of a host from 1 to 255. No two hosts share a /16. Not every range would do: libtorrent's DHT ignores 11.0.0.0/8. */
+/**
+ * The public address of a host from 1 to 255. No two hosts share a /16. Not every range would do:
+ * libtorrent's DHT ignores 11.0.0.0/8.
+ */
 export const ip4 = (host: number): string => `12.${host}.0.2`
 /** No two hosts share a /32. */
 export const ip6 = (host: number): string => `2d00:${host}::2`
@@ -166,7 +173,8 @@ export class Internet {
 
   /**
    * @param host determines its outer addresses
-   * @param carrier the router behind which this one is; then its own homes are behind two, and have only IPv4
+   * @param carrier the router behind which this one is; then its own homes are behind two, and have
+   *   only IPv4
    */
   async router(
     name: string,
@@ -203,7 +211,10 @@ export class Internet {
     this.#configure(machine, router, host, device)
   }
 
-  /** Gives a server a further address. @param machine undefined for this process, and for the programs that it starts itself */
+  /**
+   * Gives a server a further address.
+   * @param machine undefined for this process, and for the programs that it starts itself
+   */
   addAddress(machine: Machine | undefined, ip: string, subnetBits?: number): void {
     if (machine === undefined) return void sh(`ip addr replace ${ip} dev lo`)
     const address = subnetBits === undefined ? ip : `${ip}/${subnetBits}`
@@ -216,7 +227,10 @@ export class Internet {
     appendFileSync(join(this.#folder, 'hosts'), ips.map((ip) => `${ip} ${name}\n`).join(''))
   }
 
-  /** Limits the line of a server or a router, in each direction. Its queue holds a fifth of a second. */
+  /**
+   * Limits the line of a server or a router, in each direction. Its queue holds a fifth of a
+   * second.
+   */
   throttle(machine: Machine, kilobitsPerSecond = 1_000): void {
     const { port, device } = this.#lineOf(machine)
     const limit = `root tbf rate ${kilobitsPerSecond}kbit burst 10kb latency 200ms`
@@ -224,7 +238,10 @@ export class Internet {
     this.run(machine, `tc qdisc replace dev ${device} ${limit}`)
   }
 
-  /** Leads the line of a server or a router through a tunnel. A larger packet is answered by ICMP or fragmented, and fragments are lost. */
+  /**
+   * Leads the line of a server or a router through a tunnel. A larger packet is answered by ICMP or
+   * fragmented, and fragments are lost.
+   */
   tunnel(machine: Machine): void {
     const { device, host } = this.#lineOf(machine)
     const narrow = `mtu lock ${TUNNEL_MTU}`
@@ -248,7 +265,10 @@ export class Internet {
     sh('nft -f -', dropFragments(`ip saddr ${rangeOf(4, host)}`, `ip6 saddr ${rangeOf(6, host)}`))
   }
 
-  /** Begins a gap, in which the line of a server or a router loses every packet, and nobody is told. Returns a function that ends it. */
+  /**
+   * Begins a gap, in which the line of a server or a router loses every packet, and nobody is told.
+   * Returns a function that ends it.
+   */
   interrupt(machine: Machine): () => void {
     const { device, host } = this.#lineOf(machine)
     const table = `inet gap${host}`
@@ -270,7 +290,10 @@ export class Internet {
     }
   }
 
-  /** Applies a rule of nftables to each packet that arrives from the backbone, in place of the last one. */
+  /**
+   * Applies a rule of nftables to each packet that arrives from the backbone, in place of the last
+   * one.
+   */
   filter(rule: string, machines: Iterable<Machine> = this.#lines.keys()): void {
     for (const machine of machines) {
       const { device } = this.#lineOf(machine)
@@ -283,7 +306,10 @@ export class Internet {
     }
   }
 
-  /** Puts this round trip between the servers and routers. Each link is led through wirefilter, because not every kernel has netem. */
+  /**
+   * Puts this round trip between the servers and routers. Each link is led through wirefilter,
+   * because not every kernel has netem.
+   */
   delay(ms: number): void {
     const folder = this.#folder
     for (const { port } of this.#lines.values())
@@ -328,7 +354,10 @@ export class Internet {
     return child
   }
 
-  /** Kills the programs, and waits for them. They would also end with this process, but their CPU time would then not be counted. */
+  /**
+   * Kills the programs, and waits for them. They would also end with this process, but their CPU
+   * time would then not be counted.
+   */
   async close(): Promise<void> {
     const running = this.#programs.filter((child) => child.kill('SIGKILL'))
     await Promise.all(running.map((child) => once(child, 'exit')))
@@ -398,8 +427,8 @@ function networkOf(pid: number | 'self'): string {
   return readlinkSync(`/proc/${pid}/ns/net`)
 }
 
-// nftables knows port-restricted and symmetric routers itself. For the other two, what comes to a port is sent on to the machine that sent
-// from there last.
+// nftables knows port-restricted and symmetric routers itself. For the other two, what comes to a
+// port is sent on to the machine that sent from there last.
 function rulesOf(kind: Router): string {
   const isOpen = kind === 'full-cone' || kind === 'restricted'
   const known = kind === 'restricted' ? 'ip saddr @contacted ' : ''

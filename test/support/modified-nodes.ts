@@ -1,4 +1,5 @@
-// Real nodes on loopback whose behaviour a test changes: it rewrites what a node sends, or makes it send what it never would.
+// Real nodes on loopback whose behaviour a test changes: it rewrites what a node sends, or makes it
+// send what it never would.
 
 import { type Effect, type Input, Node } from '@halley/cores'
 import type { Message, NodeId } from '@halley/model'

@@ -1,4 +1,5 @@
-// For commands whose parts need installed programs, and a network namespace each: `npm run interop` and `npm run nat`.
+// For commands whose parts need installed programs, and a network namespace each: `npm run interop`
+// and `npm run nat`.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 
@@ -80,7 +81,10 @@ export function fail(message: string): never {
   process.exit(1)
 }
 
-/** Lets the processes that this one starts share their compiled code. Compiling the sources is most of what a start costs. */
+/**
+ * Lets the processes that this one starts share their compiled code. Compiling the sources is most
+ * of what a start costs.
+ */
 export function shareCompiledCode(): void {
   process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '../../node_modules/.cache/halley')
 }

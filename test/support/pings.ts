@@ -1,11 +1,15 @@
-// Checks that a WebSocket server queues no pong for each ping, which a client that does not read could use to fill its memory.
+// Checks that a WebSocket server queues no pong for each ping, which a client that does not read
+// could use to fill its memory.
 import assert from 'node:assert/strict'
 import type { WebSocket } from 'ws'
 import { until } from './wait.ts'
 
 const PINGS = 1_000
 
-/** @param socket open, to a server in this process. That server then gets all pings before it can send a pong */
+/**
+ * @param socket open, to a server in this process. That server then gets all pings before it can
+ *   send a pong
+ */
 export async function assertSkipsPongs(socket: WebSocket): Promise<void> {
   const pongs: number[] = []
   socket.on('pong', (data) => pongs.push(Number(data)))

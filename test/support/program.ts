@@ -1,5 +1,5 @@
-// Child processes for tests and benchmarks: start one, wait for its output, and stop it. Those still running are killed when this process
-// exits.
+// Child processes for tests and benchmarks: start one, wait for its output, and stop it. Those
+// still running are killed when this process exits.
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
@@ -18,7 +18,10 @@ const KEPT_STDERR = 1_000_000
 export interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
   /** `inherit` prints it, instead of collecting it in `err`. */
   readonly stderr?: 'inherit'
-  /** `ignore` is for programs that would wait for input. By default it is a pipe that stays open, as `--lifeline` needs. */
+  /**
+   * `ignore` is for programs that would wait for input. By default it is a pipe that stays open, as
+   * `--lifeline` needs.
+   */
   readonly stdin?: 'ignore'
   /** How long to wait for output. */
   readonly limitMs?: number
@@ -178,7 +181,10 @@ export async function freePort(host = '127.0.0.1'): Promise<number> {
   return port
 }
 
-/** The first of so many consecutive TCP ports that are free now. They lie below those that the system hands out by itself. */
+/**
+ * The first of so many consecutive TCP ports that are free now. They lie below those that the
+ * system hands out by itself.
+ */
 export async function freePorts(count: number): Promise<number> {
   for (;;) {
     const first = randomInt(20_000, 30_000)

@@ -16,7 +16,10 @@ export interface Served {
   readonly bootstrap: readonly string[]
 }
 
-/** Starts an application, and resolves when it serves. Without `--data`, its data ends with the program. */
+/**
+ * Starts an application, and resolves when it serves. Without `--data`, its data ends with the
+ * program.
+ */
 export async function startServed(
   programs: Pick<Programs, 'start'>,
   name: string,

@@ -1,4 +1,5 @@
-// The helpers must fail when what they wait for does not happen, or the tests that use them would assert nothing.
+// The helpers must fail when what they wait for does not happen, or the tests that use them would
+// assert nothing.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { test } from 'node:test'

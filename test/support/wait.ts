@@ -1,4 +1,5 @@
-// Waits for what no event announces. Tests and benchmarks use this instead of a fixed sleep, which fails on a busy machine.
+// Waits for what no event announces. Tests and benchmarks use this instead of a fixed sleep, which
+// fails on a busy machine.
 import { setImmediate, setTimeout } from 'node:timers/promises'
 
 /** Long enough for a machine whose cores are busy. */
@@ -12,10 +13,11 @@ const now = performance.now.bind(performance)
 type Falsy = false | undefined | null | 0 | ''
 
 /**
- * Polls until the condition returns something truthy, and returns that. Each pause is a tenth of the time waited so far, so a quick change
- * is seen at once and a slow one costs little.
+ * Polls until the condition returns something truthy, and returns that. Each pause is a tenth of
+ * the time waited so far, so a quick change is seen at once and a slow one costs little.
  *
- * @param what is awaited, for the error. A function is called at the limit, so it can report the last state.
+ * @param what is awaited, for the error. A function is called at the limit, so it can report the
+ *   last state.
  */
 export async function until<T>(
   condition: () => T | Falsy | Promise<T | Falsy>,
@@ -35,7 +37,10 @@ export async function until<T>(
   }
 }
 
-/** Repeats an attempt until it does not throw, and returns its result. At the limit, the error names the last failure. */
+/**
+ * Repeats an attempt until it does not throw, and returns its result. At the limit, the error names
+ * the last failure.
+ */
 export async function eventually<T>(attempt: () => Promise<T>, limitMs = LIMIT_MS): Promise<T> {
   let failure: unknown
   const succeeded = async (): Promise<[T] | undefined> => {

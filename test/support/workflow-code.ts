@@ -5,7 +5,10 @@ export const LEDGER = `export default class Ledger {
   all() { return this.lines }
 }`
 
-/** Waits for the signal `answer`, and fails at an answer without a `by`, unless `by` reads it otherwise. */
+/**
+ * Waits for the signal `answer`, and fails at an answer without a `by`, unless `by` reads it
+ * otherwise.
+ */
 export function approveText({
   by = 'answer.by.toUpperCase()',
   first = "'asked ' + euros",

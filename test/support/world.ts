@@ -1,4 +1,5 @@
-// The simulator's world without chance: no message is lost, no disk fails, and work takes no time. Tests of the cores script it.
+// The simulator's world without chance: no message is lost, no disk fails, and work takes no time.
+// Tests of the cores script it.
 
 import assert from 'node:assert/strict'
 import type { NodeOptions } from '@halley/cores'

@@ -1,6 +1,8 @@
-// Makes a checkout of a release from the git history, with the dependencies that its lock file names.
+// Makes a checkout of a release from the git history, with the dependencies that its lock file
+// names.
 //
-//   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release does
+//   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release
+//                                                    does
 import { execFile, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
@@ -20,8 +22,8 @@ interface Locked {
 }
 
 /**
- * Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead of hanging.
- * A release's own install script is left out, because it may download a Node.
+ * Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead
+ * of hanging. A release's own install script is left out, because it may download a Node.
  */
 const NPM_CI = ['ci', '--ignore-scripts', '--no-audit', '--prefer-offline', '--fetch-timeout=60000']
 
@@ -40,7 +42,9 @@ export async function checkOut(name: string, folder: string, signal?: AbortSigna
   await run(process.execPath, ['build.js', '--sources'], options)
 }
 
-/** The folder of a checkout's own package, such as `halley`. Releases keep them in different places. */
+/**
+ * The folder of a checkout's own package, such as `halley`. Releases keep them in different places.
+ */
 export function packageIn(checkout: string, name: string): string {
   return realpathSync(join(checkout, 'node_modules', name))
 }
@@ -52,7 +56,10 @@ export const launcherIn = (checkout: string): string =>
 export const importFrom = <Module>(checkout: string, path: string): Promise<Module> =>
   import(pathToFileURL(join(checkout, path)).href)
 
-/** Links the release to this checkout's packages, which is cheaper than `npm ci`. False if any differs. */
+/**
+ * Links the release to this checkout's packages, which is cheaper than `npm ci`. False if any
+ * differs.
+ */
 function linkPackages(folder: string): boolean {
   const own = packagesOf(ROOT)
   const wanted = [...packagesOf(folder)]

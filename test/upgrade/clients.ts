@@ -1,5 +1,5 @@
-// The clients of the rolling upgrade test. They retry a failed request at another node. Each acknowledged write is recorded with a
-// condition that must hold at every node in the end.
+// The clients of the rolling upgrade test. They retry a failed request at another node. Each
+// acknowledged write is recorded with a condition that must hold at every node in the end.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 
@@ -136,7 +136,10 @@ export class Clients {
     }
   }
 
-  /** Makes one attempt, at the next node in round-robin order. @returns the answer, or a description of the failure */
+  /**
+   * Makes one attempt, at the next node in round-robin order.
+   * @returns the answer, or a description of the failure
+   */
   async once(
     asked: Asked,
     url = this.#urls[this.#next++ % this.#urls.length]
@@ -163,7 +166,10 @@ export class Clients {
     }
   }
 
-  /** Records an acknowledged write. @param holds whether the object's versions reflect it; a deleted object has none */
+  /**
+   * Records an acknowledged write.
+   * @param holds whether the object's versions reflect it; a deleted object has none
+   */
   promise(key: string, what: string, holds: Promised['holds']): void {
     this.#tally.acknowledged++
     this.#promised.push({ key, what, holds, tally: this.#tally })

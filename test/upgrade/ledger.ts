@@ -1,5 +1,5 @@
-// One client keeps calling an ordered instance while the nodes are replaced. Each call writes a row and sends
-// a message, and must take effect exactly once.
+// One client keeps calling an ordered instance while the nodes are replaced. Each call writes a row
+// and sends a message, and must take effect exactly once.
 import { isDeepStrictEqual } from 'node:util'
 import type { classCode } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'

@@ -1,5 +1,6 @@
-// The two libraries of one version that programs use, at each step of a rolling upgrade: the client, which
-// talks HTTP, and a visiting node. Both must read what the other wrote, at this step and the one before.
+// The two libraries of one version that programs use, at each step of a rolling upgrade: the
+// client, which talks HTTP, and a visiting node. Both must read what the other wrote, at this step
+// and the one before.
 import type { Client } from '@halley/client'
 import type { HalleyNode } from 'halley'
 import { eventually } from '../support/wait.ts'

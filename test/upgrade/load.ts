@@ -76,7 +76,9 @@ const alarms: Worker = async (clients, name, pace) => {
   }
 }
 
-/** Each step brings its own timer forward, and sets that of the next step to a time after the test. */
+/**
+ * Each step brings its own timer forward, and sets that of the next step to a time after the test.
+ */
 const plannerCode = (edition: number): string => `export default {
   steps: [],
   ticks: [],
@@ -105,14 +107,18 @@ interface Planner {
 /** An object has room for the timers of this many steps, even if none of them has run yet. */
 const STEPS_PER_PLANNER = 12
 
-/** Objects whose code, state and timers keep changing, so each release continues the other's versions. */
+/**
+ * Objects whose code, state and timers keep changing, so each release continues the other's
+ * versions.
+ */
 const planners: Worker = async (clients, name, pace) => {
   for (let step = 1; !pace.isOver; step++) {
     const key = `planner-${name}-${Math.ceil(step / STEPS_PER_PLANNER)}`
     const promise = (what: string, holds: (planner: Planner) => boolean): void =>
       clients.promise(key, what, (seen) => (seen as readonly Planner[]).some(holds))
     const body = { code: padded(plannerCode(step)) }
-    // Upgraded nodes refuse this unless it comes through the object's creator, which the retries reach.
+    // Upgraded nodes refuse this unless it comes through the object's creator, which the retries
+    // reach.
     const deployed = await clients.ask({ method: 'POST', path: `${key}/code`, body })
     if (deployed !== undefined) promise(`edition ${step}`, ({ edition }) => edition >= step)
     const planned = await clients.ask({ method: 'GET', path: `${key}?payload=${step}` })
@@ -144,8 +150,8 @@ const lifetimes: Worker = async (clients, name, pace) => {
 }
 
 /**
- * A retried put may have created two versions at two coordinators. The client knows only one, and only that
- * one must stay deleted.
+ * A retried put may have created two versions at two coordinators. The client knows only one, and
+ * only that one must stay deleted.
  */
 const deletions: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {
@@ -159,8 +165,9 @@ const deletions: Worker = async (clients, name, pace) => {
       context: put.context,
       fine: [404, 409]
     })
-    // NOT_FOUND proves nothing: an earlier attempt may have deleted the object, or it may be unreachable for now.
-    // CONFLICT means that the context covers none of the versions, as after such a retry.
+    // NOT_FOUND proves nothing: an earlier attempt may have deleted the object, or it may be
+    // unreachable for now. CONFLICT means that the context covers none of the versions, as after
+    // such a retry.
     const gone = put.body.versions ?? []
     if (deleted?.status === 200)
       clients.promise(
@@ -173,8 +180,8 @@ const deletions: Worker = async (clients, name, pace) => {
 }
 
 /**
- * Three clients race to create one object. While a node joins or leaves, two clients may both succeed
- * (docs/build/objects.md, Conditions); both values must then be present.
+ * Three clients race to create one object. While a node joins or leaves, two clients may both
+ * succeed (docs/build/objects.md, Conditions); both values must then be present.
  */
 const claims: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {

@@ -1,6 +1,7 @@
-// A rolling upgrade from the previous release. Its five nodes are replaced with current ones, one at a time
-// and under load. Every second node is killed, and the others are stopped. No acknowledged write may be lost.
-// At the end, the previous release opens the same folders again, and must have everything too.
+// A rolling upgrade from the previous release. Its five nodes are replaced with current ones, one
+// at a time and under load. Every second node is killed, and the others are stopped. No
+// acknowledged write may be lost. At the end, the previous release opens the same folders again,
+// and must have everything too.
 //
 //   node test/upgrade/main.ts [--placement xor|ring]
 import { once } from 'node:events'
@@ -29,7 +30,8 @@ async function upgrade(
   signal: AbortSignal
 ): Promise<boolean> {
   const checkout = processes.folderOf('release')
-  // Compiled code is cached by its path, so that of the release would only fill the cache of this checkout.
+  // Compiled code is cached by its path, so that of the release would only fill the cache of this
+  // checkout.
   process.env.NODE_COMPILE_CACHE = processes.folderOf('compiled')
   await checkOut(PREVIOUS_RELEASE, checkout, signal)
   const { classCode } = await importFrom<typeof import('../support/class-code.ts')>(

@@ -1,4 +1,5 @@
-// Five nodes of one network, each of which may run another version. A node keeps its folder, ports and flags.
+// Five nodes of one network, each of which may run another version. A node keeps its folder, ports
+// and flags.
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
@@ -73,7 +74,10 @@ export class Network {
     return this.poll(at, 'health', ({ beforeStop }) => beforeStop?.length === 0)
   }
 
-  /** Waits for an answer that satisfies a condition. It asks seldom, because each question may be costly. */
+  /**
+   * Waits for an answer that satisfies a condition. It asks seldom, because each question may be
+   * costly.
+   */
   async poll(at: number, path: string, isDone: (answer: Body) => boolean): Promise<void> {
     let answer: Body
     const attempt = async () => {

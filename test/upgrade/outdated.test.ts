@@ -1,6 +1,6 @@
-// A cluster of a release that is too old for a rolling upgrade. A node that is upgraded alone refuses the
-// others, and names the release to install first. If all nodes are stopped and upgraded together, the cluster
-// has its data.
+// A cluster of a release that is too old for a rolling upgrade. A node that is upgraded alone
+// refuses the others, and names the release to install first. If all nodes are stopped and upgraded
+// together, the cluster has its data.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { acquainted, get, Processes, put, type Started } from '../force/processes.ts'

@@ -1,5 +1,6 @@
-// The pace of the clients in a rolling upgrade. They run at full speed when a node stops or returns, which is when writes get lost, and slow
-// down with each request after that. So a slow machine gets about as much work as a fast one, and the load cannot starve a starting node.
+// The pace of the clients in a rolling upgrade. They run at full speed when a node stops or
+// returns, which is when writes get lost, and slow down with each request after that. So a slow
+// machine gets about as much work as a fast one, and the load cannot starve a starting node.
 import { setTimeout } from 'node:timers/promises'
 
 /** Pauses double whenever all clients together have made this many. */

@@ -1,6 +1,6 @@
-// One client keeps starting runs while the nodes are replaced, and awaits each. Further runs wait from before
-// the first replacement until after the last, and are then completed or cancelled. Each call of a run must
-// take effect exactly once.
+// One client keeps starting runs while the nodes are replaced, and awaits each. Further runs wait
+// from before the first replacement until after the last, and are then completed or cancelled. Each
+// call of a run must take effect exactly once.
 import { basename } from 'node:path'
 import { classCode } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'
@@ -29,7 +29,8 @@ export default async function visit() {
 }`
 
 const WORKFLOWS = {
-  // The previous release compiles a file that names no rules for those of 0.4, which infer the cleanup.
+  // The previous release compiles a file that names no rules for those of 0.4, which infer the
+  // cleanup.
   inferred: visit('', 'till.add(null, new Date(3))'),
   declared: visit("export const rules = '0.5'", 'comet.cleanup(() => till.add(null, new Date(3)))')
 }

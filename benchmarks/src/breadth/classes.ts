@@ -92,7 +92,10 @@ const CHAT = `export default class Chat extends Room {
   say(turn: number) { this.room.broadcast('said', turn) }
 }`
 
-/** Deploys a class under the trial's name. Returns a function that calls its instances without being timed. */
+/**
+ * Deploys a class under the trial's name. Returns a function that calls its instances without being
+ * timed.
+ */
 async function deploy({ name, halley }: Trial, source: string) {
   await halley.deploy(name, IMPORTS + source)
   return (id: string | number, method: string, ...args: number[]) =>

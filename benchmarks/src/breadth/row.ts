@@ -26,7 +26,9 @@ export interface Row<Verb extends keyof Verbs = keyof Verbs> {
   readonly work: 'constant' | 'linear'
   /** The row runs through each interface that has this verb. */
   readonly verb: Verb
-  /** A command may take minutes, and the test network's time passes only while a request is awaited. */
+  /**
+   * A command may take minutes, and the test network's time passes only while a request is awaited.
+   */
   readonly skips?: readonly InterfaceName[]
   /** The act runs only once, on a new system. */
   readonly isCold?: true
@@ -51,7 +53,10 @@ function cpuMsOf(pids: readonly number[]): number {
   return (user + system + cpuMicrosOf(pids)) / 1_000 + 1_000 * cpuSecondsOf(process.pid, 'children')
 }
 
-/** The milliseconds of CPU for one act, at each size. The sizes take turns, so that noise hits them alike. */
+/**
+ * The milliseconds of CPU for one act, at each size. The sizes take turns, so that noise hits them
+ * alike.
+ */
 export async function measure(sizes: readonly { act: Act; pids: readonly number[] }[], pace: Pace) {
   const sides = sizes.map((side) => ({ ...side, turns: 0, samples: [] as number[] }))
   // Counting CPU time gives a busy machine as many acts as an idle one, and so the same warm-up.

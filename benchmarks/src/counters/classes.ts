@@ -1,4 +1,5 @@
-// The classes that the suite `counters` deploys. Each has a method `add`, which changes the state and returns a number.
+// The classes that the suite `counters` deploys. Each has a method `add`, which changes the state
+// and returns a number.
 import { fileURLToPath } from 'node:url'
 import { classCode, counterCode, MERGING } from '../../../test/support/class-code.ts'
 

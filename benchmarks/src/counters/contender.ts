@@ -1,4 +1,5 @@
-// What the suite `counters` needs of a system: nodes that keep durable counters, and the HTTP request that raises one.
+// What the suite `counters` needs of a system: nodes that keep durable counters, and the HTTP
+// request that raises one.
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { createPrng } from '@halley/model'
 import { Pipe } from '../../../test/force/proxy/pipe.ts'
@@ -18,7 +19,10 @@ export interface Contender {
   readonly pids: readonly number[]
   /** Only Halley has classes. */
   change(className?: ClassName): Change
-  /** Kills the node that orders the changes of this counter, and returns the URL of another. Absent for a single node. */
+  /**
+   * Kills the node that orders the changes of this counter, and returns the URL of another. Absent
+   * for a single node.
+   */
   killLeader?(counter: string): Promise<string>
   /** The messages and the commits to disk of all nodes so far. Only Halley reports them. */
   counts?(): Promise<{ readonly messages: number; readonly commits: number }>
@@ -31,10 +35,16 @@ export interface Layout {
   readonly rttMs: number
 }
 
-/** Nodes listen for each other here. Outgoing sockets are not bound to this address, so a free port stays free. */
+/**
+ * Nodes listen for each other here. Outgoing sockets are not bound to this address, so a free port
+ * stays free.
+ */
 export const PEER_HOST = '127.0.0.2'
 
-/** The port of PEER_HOST at which the other nodes reach this one: its own, or that of a new proxy which adds the round trip. */
+/**
+ * The port of PEER_HOST at which the other nodes reach this one: its own, or that of a new proxy
+ * which adds the round trip.
+ */
 export async function portForPeers(port: number, { rttMs }: Layout): Promise<number> {
   if (rttMs === 0) return port
   const [weather, prng] = [{ ...FAIR, delayMs: rttMs / 2 }, createPrng('delays')]
@@ -52,7 +62,10 @@ export async function portForPeers(port: number, { rttMs }: Layout): Promise<num
   return (server.address() as AddressInfo).port
 }
 
-/** Raises a counter once, and returns the answer's body. @throws Error if that fails, or takes longer than `limitMs` */
+/**
+ * Raises a counter once, and returns the answer's body.
+ * @throws Error if that fails, or takes longer than `limitMs`
+ */
 export async function raise(
   url: string,
   change: Change,

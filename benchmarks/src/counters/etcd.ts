@@ -1,4 +1,5 @@
-// etcd as a contender, with default flags. It has no handlers, so a change is a plain put through its HTTP gateway.
+// etcd as a contender, with default flags. It has no handlers, so a change is a plain put through
+// its HTTP gateway.
 import { join } from 'node:path'
 import { freePort, Program } from '../../../test/support/program.ts'
 import { type Contender, type Layout, PEER_HOST, portForPeers } from './contender.ts'

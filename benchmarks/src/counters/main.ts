@@ -1,7 +1,9 @@
-// The program behind the suites `counters` and `setups`. It runs all contenders in a network namespace with loopback only, and prints its
-// results as JSON. Its arguments are `--short`, `--setups`, and the names of cases. With names it measures only those.
+// The program behind the suites `counters` and `setups`. It runs all contenders in a network
+// namespace with loopback only, and prints its results as JSON. Its arguments are `--short`,
+// `--setups`, and the names of cases. With names it measures only those.
 //
-// `counters` uses the result's `costs`, with an entry for each case (loads.ts). `setups` uses its `rows`: each system's rates under COLUMNS.
+// `counters` uses the result's `costs`, with an entry for each case (loads.ts). `setups` uses its
+// `rows`: each system's rates under COLUMNS.
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { figure, mediansOf, sum } from '../figures.ts'
@@ -34,7 +36,9 @@ const LAYOUTS: readonly Layout[] = isSetups
   ? [NEAR, { nodes: 3, rttMs: 20 }]
   : [{ nodes: 1, rttMs: 0 }, NEAR]
 
-/** After a kill, a new attempt starts this often, because an earlier one may wait for the dead node. */
+/**
+ * After a kill, a new attempt starts this often, because an earlier one may wait for the dead node.
+ */
 const ATTEMPT_MS = 50
 const GIVE_UP_MS = 30_000
 
@@ -129,7 +133,10 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
       trial.rounds.push(await measure(trial, trial.isCase || rttMs > 0 ? 2 : 1, script))
 }
 
-/** A call costs much more until V8 has compiled its path. A lone client takes another path, and needs long for the same number of calls. */
+/**
+ * A call costs much more until V8 has compiled its path. A lone client takes another path, and
+ * needs long for the same number of calls.
+ */
 async function warm(first: Trial, rest: readonly Trial[], script: string): Promise<void> {
   await measure(first, WARM_SECONDS.heaviest, script)
   const loneSeconds = WARM_SECONDS.lone * first.contender.urls.length

@@ -1,4 +1,5 @@
-// Clients that load a contender in slices of a fraction of a second, which wrk cannot. They keep their connections until the nodes end.
+// Clients that load a contender in slices of a fraction of a second, which wrk cannot. They keep
+// their connections until the nodes end.
 import { createPrng } from '@halley/model'
 import { repeatFor } from '../requests.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'

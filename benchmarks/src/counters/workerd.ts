@@ -1,4 +1,5 @@
-// workerd as a contender: one process, in which each counter is a Durable Object with SQLite on the local disk.
+// workerd as a contender: one process, in which each counter is a Durable Object with SQLite on the
+// local disk.
 import { mkdir, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -42,7 +43,9 @@ const worker :Workerd.Worker = (
 
 export const installWorkerd = () => installPackages(HOME, `workerd@${WORKERD_VERSION}`)
 
-/** @param worker a module that exports the Durable Object `Counter`, which is bound to `COUNTERS` */
+/**
+ * @param worker a module that exports the Durable Object `Counter`, which is bound to `COUNTERS`
+ */
 export async function startWorkerd(folder: string, worker = WORKER): Promise<Contender> {
   const binary: string = createRequire(join(HOME, 'package.json'))('workerd').default
   const address = `${PEER_HOST}:${await freePort(PEER_HOST)}`

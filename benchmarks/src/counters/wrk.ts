@@ -6,7 +6,8 @@ import type { Change } from './contender.ts'
 import type { Load, Rate } from './loads.ts'
 
 /**
- * Spreads the clients over all nodes, so that it does not matter which one leads. A single client visits them in turn.
+ * Spreads the clients over all nodes, so that it does not matter which one leads. A single client
+ * visits them in turn.
  * @param script where wrk's script may be written
  */
 export async function callOverHttp(

@@ -11,7 +11,10 @@ export interface Settings {
   readonly clients: number
   /** Requests a second at each cluster, once it is warm. With 0, `clients` sets the pace. */
   readonly rate: number
-  /** Requests that each cluster answers first. Five processes need this many until V8 has compiled their paths. */
+  /**
+   * Requests that each cluster answers first. Five processes need this many until V8 has compiled
+   * their paths.
+   */
   readonly warm: number
   /** Less than 20 may miss or double the checkpoint that a node makes every 10 s. */
   readonly seconds: number

@@ -1,4 +1,5 @@
-// The requests that one cluster of the suite `duel` gets. Each goes to a random node, and every answer is checked.
+// The requests that one cluster of the suite `duel` gets. Each goes to a random node, and every
+// answer is checked.
 import { setTimeout } from 'node:timers/promises'
 import type { Request, Workload } from '../storm/workloads.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'

@@ -1,4 +1,5 @@
-// A child process that hosts many nodes of one system, for the suites `joins` and `unseen`. The parent calls the functions of `swarm`.
+// A child process that hosts many nodes of one system, for the suites `joins` and `unseen`. The
+// parent calls the functions of `swarm`.
 import { setTimeout as pause } from 'node:timers/promises'
 import { sum } from '../figures.ts'
 import { serveParent } from '../network/child.ts'
@@ -39,7 +40,10 @@ const swarm = {
     return nodes[0]!.addresses
   },
 
-  /** Starts nodes one after the other. Gives up when the rest would take longer than `limitMs` at the present pace. */
+  /**
+   * Starts nodes one after the other. Gives up when the rest would take longer than `limitMs` at
+   * the present pace.
+   */
   async grow(bootstrap: readonly string[], size: number, limitMs: number) {
     const times = [performance.now()]
     const cost = await timed(async () => {
@@ -66,7 +70,10 @@ const swarm = {
 
   wait: (ms: number) => timed(() => pause(ms)),
 
-  /** Puts or gets the keys with these numbers, each through another node. Resolves to the number of failures. */
+  /**
+   * Puts or gets the keys with these numbers, each through another node. Resolves to the number of
+   * failures.
+   */
   async request(op: 'put' | 'get', from: number, count: number) {
     let failures = 0
     for (let at = from; at < from + count; at++) {
@@ -98,7 +105,10 @@ const swarm = {
     return { connections: connectionsOf(visitor), failures }
   },
 
-  /** A new visitor starts and makes one get. Its CPU time is that of the get alone, with the lookup and its connections. */
+  /**
+   * A new visitor starts and makes one get. Its CPU time is that of the get alone, with the lookup
+   * and its connections.
+   */
   async visit(bootstrap: readonly string[], key: number) {
     const begun = performance.now()
     const visitor = await start({ bootstrap, isVisitor: true })

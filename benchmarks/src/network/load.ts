@@ -1,8 +1,9 @@
 // The load generator: sends requests to one system, and records their latencies.
 //
-// A load is either closed-loop, with a fixed number of requests in flight, or open-loop, with a fixed rate. A closed loop measures
-// throughput, and a latency is the caller's wait. In an open loop, each request has a scheduled time from which its latency counts, so a
-// system that stalls is not rewarded with fewer requests (no coordinated omission).
+// A load is either closed-loop, with a fixed number of requests in flight, or open-loop, with a
+// fixed rate. A closed loop measures throughput, and a latency is the caller's wait. In an open
+// loop, each request has a scheduled time from which its latency counts, so a system that stalls is
+// not rewarded with fewer requests (no coordinated omission).
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '../../../packages/dht/model/src/prng.ts'
 import { repeat } from '../requests.ts'
@@ -29,14 +30,20 @@ export interface Load {
   readonly seed: string
 }
 
-/** All keys are asked for equally often (the default), or the key of rank i has a share in proportion to 1 / i^0.99. */
+/**
+ * All keys are asked for equally often (the default), or the key of rank i has a share in
+ * proportion to 1 / i^0.99.
+ */
 export type Popularity = 'uniform' | 'zipfian'
 
 export type Pace =
   | { readonly inFlight: number; readonly seconds: number; readonly atLeast?: SampleSize }
   | { readonly perSecond: number; readonly seconds: number }
 
-/** A load continues beyond its `seconds` until this many requests have succeeded, but for no longer than `maxSeconds` in all. */
+/**
+ * A load continues beyond its `seconds` until this many requests have succeeded, but for no longer
+ * than `maxSeconds` in all.
+ */
 export interface SampleSize {
   readonly requests: number
   readonly maxSeconds: number
@@ -54,7 +61,10 @@ export interface Loaded {
 /** Values consist of this byte. It is a letter, so that a value can also be a text. */
 export const FILL = 120
 
-/** The pause after a refused request. Refusals are quick, so without it the generator would flood the system. */
+/**
+ * The pause after a refused request. Refusals are quick, so without it the generator would flood
+ * the system.
+ */
 const REFUSED_PAUSE_MS = 10
 
 export async function load(system: System, what: Load): Promise<Loaded> {
@@ -137,8 +147,8 @@ function put(system: Writable, key: string, { valueBytes, code }: Objects): Prom
 const SKEW = 0.99
 
 /**
- * Draws integers from 0 to count - 1. The zipfian draw is the one of YCSB, after Gray and others (SIGMOD 1994). Systems hash their
- * keys, so popular ones need not be scattered.
+ * Draws integers from 0 to count - 1. The zipfian draw is the one of YCSB, after Gray and others
+ * (SIGMOD 1994). Systems hash their keys, so popular ones need not be scattered.
  */
 export function keySampler(popularity: Popularity, count: number, prng: Prng): () => number {
   if (popularity === 'uniform') return () => prng.below(count)
@@ -161,7 +171,8 @@ const FIRST_PAUSE_MS = 100
 const LONGEST_PAUSE_MS = 10_000
 
 /**
- * Creates objects before something is measured. A put that a busy machine refuses is tried again, with pauses that double.
+ * Creates objects before something is measured. A put that a busy machine refuses is tried again,
+ * with pauses that double.
  * @throws the last error of a put, after about twenty seconds
  */
 export async function fill(system: Writable, objects: Objects, inFlight = 16): Promise<void> {

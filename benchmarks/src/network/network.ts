@@ -1,4 +1,5 @@
-// Starts and controls a network of one system's nodes on this machine. Each node has a process of its own (worker.ts).
+// Starts and controls a network of one system's nodes on this machine. Each node has a process of
+// its own (worker.ts).
 import { once } from 'node:events'
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -12,7 +13,10 @@ import type { Load } from './load.ts'
 import { watch } from './usage.ts'
 import type { Worker } from './worker.ts'
 
-/** The number of nodes that start concurrently. If all started at once, they would not find each other until their next lookup. */
+/**
+ * The number of nodes that start concurrently. If all started at once, they would not find each
+ * other until their next lookup.
+ */
 const START_CONCURRENCY = 4
 
 /** The file of a node's identity, in its folder. */
@@ -29,10 +33,11 @@ export class Network implements AsyncDisposable {
   readonly #callMs: number | undefined
 
   /**
-   * Starts a network of `size` nodes. Each node but the first joins through the first, a few at a time.
+   * Starts a network of `size` nodes. Each node but the first joins through the first, a few at a
+   * time.
    *
-   * @param like a Halley network whose node identities to reuse. Then each key has the same homes in both, and requests take the same
-   * routes.
+   * @param like a Halley network whose node identities to reuse. Then each key has the same homes
+   *   in both, and requests take the same routes.
    * @param callMs a node that does not answer a call within this time is killed
    */
   static async start(
@@ -89,7 +94,10 @@ export class Network implements AsyncDisposable {
     return child.call(name, args, this.#callMs)
   }
 
-  /** Suspends all processes, so that they take no CPU time while other networks are measured. Not on Windows, which cannot do that. */
+  /**
+   * Suspends all processes, so that they take no CPU time while other networks are measured. Not on
+   * Windows, which cannot do that.
+   */
   pause(): void {
     process.once('exit', this.#wake)
     this.#signal('SIGSTOP')
@@ -143,19 +151,28 @@ export class Network implements AsyncDisposable {
 }
 
 const SAMPLE_MS = 1_000
-/** The share of a core below which a process counts as idle. It is a few times what an idle node uses. */
+/**
+ * The share of a core below which a process counts as idle. It is a few times what an idle node
+ * uses.
+ */
 const IDLE_SHARE = 0.03
-/** The cores that all processes together may use then. Fifty nodes with that share each would still fill the machine. */
+/**
+ * The cores that all processes together may use then. Fifty nodes with that share each would still
+ * fill the machine.
+ */
 const IDLE_CORES = 0.6
 /** A new node looks itself up again after 1 and 4 seconds, so one quiet sample is not enough. */
 const QUIET_SAMPLES = 3
-/** After this many samples, or SAMPLES_PER_NODE per node in a large network, measuring starts even if the nodes are not idle. */
+/**
+ * After this many samples, or SAMPLES_PER_NODE per node in a large network, measuring starts even
+ * if the nodes are not idle.
+ */
 const MIN_SAMPLES = 30
 const SAMPLES_PER_NODE = 2
 
 /**
- * Waits until the nodes of a new network are idle. Nodes that have just been started find each other and compare their data, which would
- * count as the cost of requests.
+ * Waits until the nodes of a new network are idle. Nodes that have just been started find each
+ * other and compare their data, which would count as the cost of requests.
  */
 export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPLES): Promise<void> {
   const most = Math.max(MIN_SAMPLES, SAMPLES_PER_NODE * size)
@@ -166,14 +183,19 @@ export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPL
   }
 }
 
-/** The results of a load on a network. The CPU time is that of all processes for one request, including the client. */
+/**
+ * The results of a load on a network. The CPU time is that of all processes for one request,
+ * including the client.
+ */
 export interface Measured extends Medians<'perSecond' | keyof Latency | 'cpuMs'> {
   /** The successful requests of a round, or the median of several. */
   readonly requests: number
   readonly failures: Readonly<Record<string, number>>
 }
 
-/** @param client the network of the worker that sends the requests, if that is not one of the nodes */
+/**
+ * @param client the network of the worker that sends the requests, if that is not one of the nodes
+ */
 export async function measure(
   network: Network,
   load: Load,

@@ -1,4 +1,5 @@
-// Reads from Linux's /proc how much CPU, memory and I/O processes use. On other platforms every figure is NaN, and reports show a dash.
+// Reads from Linux's /proc how much CPU, memory and I/O processes use. On other platforms every
+// figure is NaN, and reports show a dash.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { figure, sum } from '../figures.ts'
 
@@ -6,7 +7,10 @@ export interface Usage {
   /** In user mode and in the kernel, since the processes started. */
   readonly cpuSeconds: number
   readonly residentBytes: number
-  /** Resident memory without mapped files: the kernel can take back the pages of a database at any time. */
+  /**
+   * Resident memory without mapped files: the kernel can take back the pages of a database at any
+   * time.
+   */
   readonly anonymousBytes: number
   /** File descriptors: files, sockets, pipes. */
   readonly openFiles: number
@@ -47,13 +51,17 @@ export function memoryOf(pids: readonly number[]): { residentMb: number; anonymo
 /** @param whose the process itself, or its children that have ended */
 export function cpuSecondsOf(pid: number, whose: 'own' | 'children' = 'own'): number {
   const stat = read(`/proc/${pid}/stat`)
-  // The program's name is in parentheses and may hold spaces. Counted from there, 11 to 14 are utime, stime, cutime and cstime of proc(5).
+  // The program's name is in parentheses and may hold spaces. Counted from there, 11 to 14 are
+  // utime, stime, cutime and cstime of proc(5).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [user, kernel] = fields.slice(whose === 'own' ? 11 : 13)
   return (Number(user) + Number(kernel)) / TICKS
 }
 
-/** The CPU time of the processes' living threads. Unlike `cpuSecondsOf`, it is exact enough for a few requests. */
+/**
+ * The CPU time of the processes' living threads. Unlike `cpuSecondsOf`, it is exact enough for a
+ * few requests.
+ */
 export function cpuMicrosOf(pids: readonly number[]): number {
   const threads = pids.flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`)
@@ -83,7 +91,10 @@ export interface Watched<Result> {
   readonly sentBytes: number
 }
 
-/** Measures what the processes use while `act` runs. Nothing else should use the loopback interface meanwhile. */
+/**
+ * Measures what the processes use while `act` runs. Nothing else should use the loopback interface
+ * meanwhile.
+ */
 export async function watch<Result>(
   pids: readonly number[],
   act: () => Promise<Result>
@@ -99,7 +110,9 @@ export async function watch<Result>(
   }
 }
 
-/** The CPU time of the processes for one of the `times` requests that `act` makes, in milliseconds. */
+/**
+ * The CPU time of the processes for one of the `times` requests that `act` makes, in milliseconds.
+ */
 export async function cpuMsEach(
   pids: readonly number[],
   times: number,

@@ -1,4 +1,5 @@
-// A child process that hosts one node of a system and its client. The parent calls the functions of `worker` (network.ts).
+// A child process that hosts one node of a system and its client. The parent calls the functions of
+// `worker` (network.ts).
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Start, StartOptions, System } from '../systems/system.ts'
@@ -20,7 +21,8 @@ const STARTS: Readonly<Record<string, () => Promise<{ start: Start }>>> = {
 
 let system: System
 
-// New contexts have the function `gc` after this. The process itself was started without the flag, as nodes are.
+// New contexts have the function `gc` after this. The process itself was started without the flag,
+// as nodes are.
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
 

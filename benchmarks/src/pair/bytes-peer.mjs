@@ -1,4 +1,5 @@
-// One end of a socket for bytes.ts. It answers each line [role, writes, size] with the CPU time of that transfer.
+// One end of a socket for bytes.ts. It answers each line [role, writes, size] with the CPU time of
+// that transfer.
 import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'

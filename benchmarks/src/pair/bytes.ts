@@ -1,4 +1,5 @@
-// The program of the suite `swarm-bytes`. It runs in a simulated Internet (test/support/internet.ts), and prints its samples as JSON.
+// The program of the suite `swarm-bytes`. It runs in a simulated Internet
+// (test/support/internet.ts), and prints its samples as JSON.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import {

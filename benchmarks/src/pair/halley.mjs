@@ -1,4 +1,5 @@
-// Sends the time to each peer of a topic, ten times a second, and prints what the peers send. hyperswarm.mjs does the same.
+// Sends the time to each peer of a topic, ten times a second, and prints what the peers send.
+// hyperswarm.mjs does the same.
 import { createNode } from 'halley-dht'
 
 const [host, port, topic] = process.argv.slice(2)

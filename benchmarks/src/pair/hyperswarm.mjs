@@ -1,4 +1,5 @@
-// Sends the time to each peer of a topic, ten times a second, and prints what the peers send. halley.mjs does the same.
+// Sends the time to each peer of a topic, ten times a second, and prints what the peers send.
+// halley.mjs does the same.
 import { hash } from 'node:crypto'
 import Hyperswarm from 'hyperswarm'
 

@@ -1,7 +1,9 @@
-// The program of the suite `hyperswarm`. It runs in a simulated Internet (test/support/internet.ts), and prints its samples as JSON.
+// The program of the suite `hyperswarm`. It runs in a simulated Internet
+// (test/support/internet.ts), and prints its samples as JSON.
 //
-// Each round has two homes behind routers of their own. There the systems start in turn: first Ann's program, and Ben's once she is announced.
-// All pairs stay connected, and in the end all of Ben's routers go offline together.
+// Each round has two homes behind routers of their own. There the systems start in turn: first
+// Ann's program, and Ben's once she is announced. All pairs stay connected, and in the end all of
+// Ben's routers go offline together.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import {
@@ -30,7 +32,10 @@ const programs = JSON.parse(process.argv[3]!) as Record<SystemName, string>
 const internet = new Internet()
 const firstServer = ip4(SERVERS[0]!)
 
-/** A running program. Its methods resolve to the time at which it printed something, or to NaN if it did not within the limit. */
+/**
+ * A running program. Its methods resolve to the time at which it printed something, or to NaN if it
+ * did not within the limit.
+ */
 class Peer {
   readonly startedAt = Date.now()
   readonly pid: number

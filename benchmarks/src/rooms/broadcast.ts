@@ -1,4 +1,5 @@
-// One broadcast to many listeners: what it costs the leader in messages, and how soon the last listener has it.
+// One broadcast to many listeners: what it costs the leader in messages, and how soon the last
+// listener has it.
 import type { Status } from 'halley'
 import { until } from '../../../test/support/wait.ts'
 import { figure, median, quantile } from '../figures.ts'

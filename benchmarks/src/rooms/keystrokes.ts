@@ -1,4 +1,5 @@
-// The CPU time of a keystroke in Yjs documents of several sizes, with the compactions that the keystrokes cause.
+// The CPU time of a keystroke in Yjs documents of several sizes, with the compactions that the
+// keystrokes cause.
 import { setTimeout } from 'node:timers/promises'
 import * as Y from 'yjs'
 import { HalleyProvider } from '../../../packages/interfaces/client/src/yjs/provider.ts'
@@ -13,7 +14,10 @@ export interface Keystrokes {
   readonly cpuMs: number
 }
 
-/** A document is written in pieces of this length at scattered places, as one that has been edited for long. */
+/**
+ * A document is written in pieces of this length at scattered places, as one that has been edited
+ * for long.
+ */
 const PIECE = 'the quick brown fox jumps over the lazy dog, and '.padEnd(50)
 
 /** Keystrokes that arrive together share their batch and their sync. */

@@ -1,4 +1,5 @@
-// Users who move their cursors, and see those of all others: on Halley, and on a Durable Object with WebSockets.
+// Users who move their cursors, and see those of all others: on Halley, and on a Durable Object
+// with WebSockets.
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
@@ -13,7 +14,10 @@ export const MOVES_PER_SECOND = 20
 
 export const DRAIN_MS = 15_000
 
-/** What a Durable Object does with a move. The first is the usual relay; the second does by hand what Halley's gateway does. */
+/**
+ * What a Durable Object does with a move. The first is the usual relay; the second does by hand
+ * what Halley's gateway does.
+ */
 const RELAYS = {
   'each move':
     'for (const socket of this.ctx.getWebSockets()) if (socket !== from) socket.send("[" + message + "]")',
@@ -47,7 +51,10 @@ export interface Moves extends Latency {
   /** The share of the moves that the others saw. Halley may skip a value when it has the next. */
   readonly shown: number
   readonly cores: number
-  /** For each move that all others got while it was measured. This still compares if a system falls behind. */
+  /**
+   * For each move that all others got while it was measured. This still compares if a system falls
+   * behind.
+   */
   readonly cpuUs: number
   readonly diskBytes: number
 }
@@ -108,7 +115,8 @@ async function measure(
   const delays: number[] = []
   let [fromMs, untilMs, moved] = [Infinity, Infinity, 0]
   const isMeasured = (at: number) => at >= fromMs && at < untilMs
-  // `seen` counts the moves that arrive during the measurement, and `delays` has those that were made during it.
+  // `seen` counts the moves that arrive during the measurement, and `delays` has those that were
+  // made during it.
   let [seenMs, seen] = [0, 0]
   const see = ({ at }: Cursor): void => {
     seenMs = performance.now()
@@ -118,7 +126,8 @@ async function measure(
   const users = await Promise.all(Array.from({ length: USERS }, (_, user) => connect(user, see)))
   const begunMs = performance.now()
   let sent = 0
-  // The users take turns. A timer that is late makes up for the moves that were due, one for each user at most.
+  // The users take turns. A timer that is late makes up for the moves that were due, one for each
+  // user at most.
   using moving = setInterval(() => {
     const due = Math.floor(((performance.now() - begunMs) * USERS * MOVES_PER_SECOND) / 1_000)
     for (sent = Math.max(sent, due - USERS); sent < due; sent++) {

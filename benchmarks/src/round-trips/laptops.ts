@@ -1,4 +1,5 @@
-// The programs of the suite `round-trips-nat`: one laptop offers an echo under a topic, and another calls it. Both use the default settings.
+// The programs of the suite `round-trips-nat`: one laptop offers an echo under a topic, and another
+// calls it. Both use the default settings.
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'

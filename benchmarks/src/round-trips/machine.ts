@@ -1,4 +1,5 @@
-// One system's process at a machine of the suites of round trips. It takes a call in each line of standard input, and answers with a line.
+// One system's process at a machine of the suites of round trips. It takes a call in each line of
+// standard input, and answers with a line.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { eventually } from '../../../test/support/wait.ts'

@@ -1,4 +1,5 @@
-// The program of the suite `round-trips`. It runs in a simulated Internet (test/support/internet.ts), and prints its result as JSON.
+// The program of the suite `round-trips`. It runs in a simulated Internet
+// (test/support/internet.ts), and prints its result as JSON.
 import { setTimeout } from 'node:timers/promises'
 import { enterInternet, Internet, isInside, type Machine } from '../../../test/support/internet.ts'
 import {

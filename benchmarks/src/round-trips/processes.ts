@@ -5,7 +5,10 @@ import type { Calls } from './machine.ts'
 
 /** Each system has its own range of ports. */
 export const PORTS = { halley: 4_000, hyperdht: 5_000, 'kad-dht': 6_000 }
-/** These count as private. A machine runs many nodes, and a routing table takes only a few from one public range. */
+/**
+ * These count as private. A machine runs many nodes, and a routing table takes only a few from one
+ * public range.
+ */
 export const ipOf = (server: number): string => `203.0.113.${11 + server}`
 
 export async function addServer(internet: Internet, server: number): Promise<Machine> {
@@ -18,7 +21,10 @@ export async function addServer(internet: Internet, server: number): Promise<Mac
   return machine
 }
 
-/** @param from the module of Halley @param first the address of the server that founds the network */
+/**
+ * @param from the module of Halley
+ * @param first the address of the server that founds the network
+ */
 export function startAt(
   internet: Internet,
   machine: Machine,

@@ -20,7 +20,10 @@ export interface Visitor {
 }
 
 export interface System {
-  /** Starts a node that runs until the process ends. The one at the bootstrap address founds the network. */
+  /**
+   * Starts a node that runs until the process ends. The one at the bootstrap address founds the
+   * network.
+   */
   serve(at: Endpoint, isFirst: boolean): Promise<unknown>
   /** Resolves as soon as the node takes requests. */
   visit(): Promise<Visitor>
@@ -92,7 +95,8 @@ async function hyperdht(first: Endpoint): Promise<System> {
 
 async function kadDht(first: Endpoint): Promise<System> {
   const { startAt } = await import('../systems/kad-dht.ts')
-  // With libp2p's pings of all connections, the nodes use up the cores, and requests would wait for those.
+  // With libp2p's pings of all connections, the nodes use up the cores, and requests would wait for
+  // those.
   const pings = { enabled: false }
   const bootstrap = [addressOf(first)]
   return {

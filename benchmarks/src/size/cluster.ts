@@ -1,4 +1,5 @@
-// The three nodes of the suite `size`: processes of `halley start` on copies of a filled database, whose event loops are watched.
+// The three nodes of the suite `size`: processes of `halley start` on copies of a filled database,
+// whose event loops are watched.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { HealthView, Status } from 'halley'
@@ -81,7 +82,10 @@ export class LargeCluster {
     }
   }
 
-  /** Starts or stops watching the event loops. After a stop, the result has the longest stall of each node. */
+  /**
+   * Starts or stops watching the event loops. After a stop, the result has the longest stall of
+   * each node.
+   */
   toggleWatch(): Promise<Stalls[]> {
     return Promise.all(this.#nodes.map(signal))
   }

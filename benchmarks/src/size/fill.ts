@@ -1,5 +1,6 @@
-// Fills a database as a week of work would have. Requests would take an hour for a million keys, and cannot write in the past. So the
-// records go straight to a node's replica, which stores them with their index entries and timers, as it does those from other nodes.
+// Fills a database as a week of work would have. Requests would take an hour for a million keys,
+// and cannot write in the past. So the records go straight to a node's replica, which stores them
+// with their index entries and timers, as it does those from other nodes.
 import { randomBytes } from 'node:crypto'
 import { constants, existsSync } from 'node:fs'
 import { copyFile, mkdir, rename, rm } from 'node:fs/promises'
@@ -38,7 +39,10 @@ export const TOMBSTONES = 0.1
 
 const { graceMs, quorum } = REPLICATION_DEFAULTS
 
-/** The oldest tombstones have outlived the grace time by this much, and the oldest values their lifetimes. So the first sweep has work. */
+/**
+ * The oldest tombstones have outlived the grace time by this much, and the oldest values their
+ * lifetimes. So the first sweep has work.
+ */
 const OVERDUE_MS = 2 * 3_600_000
 
 const TIMER_MS = 24 * 3_600_000
@@ -61,7 +65,10 @@ export function isPlain(number: number): boolean {
   return number % KINDS >= 2
 }
 
-/** Returns the file of a database with so many live keys. One that an earlier run has left in the folder is used again. */
+/**
+ * Returns the file of a database with so many live keys. One that an earlier run has left in the
+ * folder is used again.
+ */
 export async function filledDatabase(folder: string, keys: number): Promise<string> {
   const filled = join(folder, `${keys}-keys`)
   if (!existsSync(filled)) {

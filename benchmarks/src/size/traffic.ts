@@ -1,5 +1,5 @@
-// The clients of the suite `size`. Requests begin at a fixed rate, and their latency counts from when they were due. So a node that
-// freezes is charged for every request that it delays.
+// The clients of the suite `size`. Requests begin at a fixed rate, and their latency counts from
+// when they were due. So a node that freezes is charged for every request that it delays.
 import { setTimeout } from 'node:timers/promises'
 import { createPrng } from '@halley/model'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
@@ -33,7 +33,9 @@ type Request = Parameters<HttpConnection['ask']>
 const prng = createPrng('size')
 let written = 0
 
-/** 70 % gets of random keys, 20 % puts of new keys, of which half have a lifetime, and 10 % calls. */
+/**
+ * 70 % gets of random keys, 20 % puts of new keys, of which half have a lifetime, and 10 % calls.
+ */
 function nextRequest(keys: number): Request {
   const kind = prng.next()
   if (kind < 0.1) return ['POST', `/v1/classes/session/${prng.below(keys)}/touch`, []]

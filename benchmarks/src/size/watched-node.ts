@@ -1,7 +1,8 @@
-// Runs the command `halley`, and watches its event loop from one SIGUSR2 to the next. It then prints the longest stall as a line of JSON.
+// Runs the command `halley`, and watches its event loop from one SIGUSR2 to the next. It then
+// prints the longest stall as a line of JSON.
 //
-// A stall is the time between two runs of a frequent timer. In CPU time of the main thread it hardly depends on other programs. On the
-// clock it includes the waits for a core and for the disk.
+// A stall is the time between two runs of a frequent timer. In CPU time of the main thread it
+// hardly depends on other programs. On the clock it includes the waits for a core and for the disk.
 import { pathToFileURL } from 'node:url'
 import { LAUNCHER } from '../../../test/support/program.ts'
 

@@ -1,4 +1,5 @@
-// Checks that no acknowledged write is lost. A canary is a key that is written only once, so no later write can hide its loss.
+// Checks that no acknowledged write is lost. A canary is a key that is written only once, so no
+// later write can hide its loss.
 import { setTimeout } from 'node:timers/promises'
 import { repeat } from '../requests.ts'
 import type { Clients } from './clients.ts'
@@ -30,7 +31,10 @@ export class Canaries {
     this.#workload = workload
   }
 
-  /** Stops writing, and reads all canaries. A read may be stale until repair has run, so it is repeated for up to `limitMs`. */
+  /**
+   * Stops writing, and reads all canaries. A read may be stale until repair has run, so it is
+   * repeated for up to `limitMs`.
+   */
   async audit(limitMs: number): Promise<Audit> {
     clearInterval(this.#timer)
     await Promise.all(this.#writes)

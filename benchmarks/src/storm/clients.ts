@@ -1,4 +1,5 @@
-// The clients of the suite `storm`. Each request goes to a random node, is not retried, and closes its connection when it times out.
+// The clients of the suite `storm`. Each request goes to a random node, is not retried, and closes
+// its connection when it times out.
 import { randomInt } from 'node:crypto'
 import { Agent, request } from 'node:http'
 import { PATIENCE_MS } from './plan.ts'

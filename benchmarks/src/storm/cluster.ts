@@ -21,7 +21,10 @@ export interface Member {
 
 export interface Cluster {
   readonly members: readonly Member[]
-  /** Starts the node with this number, on the cores of this process. A node that ran before keeps its data and its address for peers. */
+  /**
+   * Starts the node with this number, on the cores of this process. A node that ran before keeps
+   * its data and its address for peers.
+   */
   start(at: number): Promise<void>
 }
 

@@ -1,4 +1,5 @@
-// Gives the nodes one core and the clients another, so that overloaded nodes cannot slow the arrival of requests.
+// Gives the nodes one core and the clients another, so that overloaded nodes cannot slow the
+// arrival of requests.
 import { readFileSync } from 'node:fs'
 import { Program } from '../../../test/support/program.ts'
 

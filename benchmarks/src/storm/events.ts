@@ -53,7 +53,10 @@ const EVENTS: Readonly<Record<EventName, (scene: Scene, ms: number) => Promise<v
 
 export const pidOf = ({ program }: Member): number => program.child.pid as number
 
-/** A starting node would have a machine of its own. So it loads its code on the clients' core, and only then moves to the nodes' core. */
+/**
+ * A starting node would have a machine of its own. So it loads its code on the clients' core, and
+ * only then moves to the nodes' core.
+ */
 async function startNode({ cluster, cores }: Scene, at: number): Promise<void> {
   await cluster.start(at)
   await pin(pidOf(cluster.members[at]!), cores?.nodes)

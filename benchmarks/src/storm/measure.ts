@@ -1,5 +1,5 @@
-// Measures rows of the suite `storm` side by side. All their clusters run throughout, and take turns at each step, so that a change in the
-// machine's speed affects all alike.
+// Measures rows of the suite `storm` side by side. All their clusters run throughout, and take
+// turns at each step, so that a change in the machine's speed affects all alike.
 import { inspect } from 'node:util'
 import { median } from '../figures.ts'
 import type { Audit } from './canaries.ts'

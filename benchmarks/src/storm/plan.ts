@@ -1,7 +1,10 @@
 // What the suite `storm` measures: its clusters, what happens to each, and for how long.
 import type { WORKLOADS } from './workloads.ts'
 
-/** In the order in which they are measured. A restart leaves a cold node behind, and a join a larger cluster, so these come last. */
+/**
+ * In the order in which they are measured. A restart leaves a cold node behind, and a join a larger
+ * cluster, so these come last.
+ */
 const EVENT_NAMES = ['pause', 'surge', 'restart', 'join'] as const
 
 export type EventName = (typeof EVENT_NAMES)[number]
@@ -80,7 +83,10 @@ export const SHORT: Plan = {
   maxRecoverySeconds: 1
 }
 
-/** Which row undergoes which event, in order. A join is measured once, because a second one would find a larger cluster. */
+/**
+ * Which row undergoes which event, in order. A join is measured once, because a second one would
+ * find a larger cluster.
+ */
 export function turnsOf(
   names: readonly string[],
   rounds: number

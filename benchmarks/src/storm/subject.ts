@@ -1,4 +1,5 @@
-// One row of the suite `storm` while it is measured: its cluster, its clients, and the steps that the rows take in turn (measure.ts).
+// One row of the suite `storm` while it is measured: its cluster, its clients, and the steps that
+// the rows take in turn (measure.ts).
 import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { eventually } from '../../../test/support/wait.ts'
@@ -29,7 +30,10 @@ interface Parts {
   readonly canaries: Canaries
 }
 
-/** Between its steps, a cluster waits on the clients' core. Suspending it instead would be a fault of its own. */
+/**
+ * Between its steps, a cluster waits on the clients' core. Suspending it instead would be a fault
+ * of its own.
+ */
 export class Subject {
   readonly #parts: Parts
 

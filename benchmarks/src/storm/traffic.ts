@@ -1,5 +1,6 @@
-// An open-loop load: requests arrive at a fixed rate, whether or not earlier ones have been answered. A request counts in the second in
-// which it was due, and its latency begins then, so a late generator hides no delay.
+// An open-loop load: requests arrive at a fixed rate, whether or not earlier ones have been
+// answered. A request counts in the second in which it was due, and its latency begins then, so a
+// late generator hides no delay.
 import { setTimeout } from 'node:timers/promises'
 import type { Outcome } from './clients.ts'
 import type { Second } from './seconds.ts'
@@ -25,7 +26,10 @@ export class Traffic {
     return (performance.now() - this.#began) / 1_000
   }
 
-  /** Waits until it is too late for a timely response to the requests before `end`. Later responses still update the result. */
+  /**
+   * Waits until it is too late for a timely response to the requests before `end`. Later responses
+   * still update the result.
+   */
   async between(start: number, end: number): Promise<Second[]> {
     await setTimeout(Math.max(0, 1_000 * (end + 0.5 - this.now())))
     this.#sendDue()

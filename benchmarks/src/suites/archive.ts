@@ -1,4 +1,5 @@
-// Compares `halley serve archive` on three machines with `rclone serve restic`: how long restic takes to back up and to restore the same files.
+// Compares `halley serve archive` on three machines with `rclone serve restic`: how long restic
+// takes to back up and to restore the same files.
 
 import { randomBytes } from 'node:crypto'
 import { rm, writeFile } from 'node:fs/promises'

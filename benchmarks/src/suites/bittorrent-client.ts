@@ -1,5 +1,6 @@
-// A load generator that simulates BitTorrent clients: it keeps many requests in flight to a gateway, from a few sockets. Packets are built
-// by hand, so that it uses little of the CPU that it shares with the gateway.
+// A load generator that simulates BitTorrent clients: it keeps many requests in flight to a
+// gateway, from a few sockets. Packets are built by hand, so that it uses little of the CPU that it
+// shares with the gateway.
 import { randomBytes, randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
@@ -11,7 +12,10 @@ export interface RequestKind {
   readonly port: number
   /** The packet to send from the socket with this number. */
   ask(transaction: number, socket: number): Buffer
-  /** The transaction that a packet answers, and its fault if it has one. Undefined if the packet is not an answer. */
+  /**
+   * The transaction that a packet answers, and its fault if it has one. Undefined if the packet is
+   * not an answer.
+   */
   read(packet: Buffer): { readonly transaction: number; readonly fault?: string } | undefined
   /** Answers a query that the gateway sends to the client. */
   reply?(packet: Buffer): Buffer | undefined
@@ -29,13 +33,14 @@ export interface Answered {
 const HOST = '127.0.0.1'
 const SOCKETS = 32
 /**
- * After this time, a packet counts as lost. Clients of UDP trackers wait for 15 seconds, but a gateway will have dropped a request this
- * old.
+ * After this time, a packet counts as lost. Clients of UDP trackers wait for 15 seconds, but a
+ * gateway will have dropped a request this old.
  */
 const LOST_MS = 4_000
 const POLL_MS = 250
 /**
- * Transaction numbers of `askAll` begin here. Those of `flood` are lower, so that neither mistakes the other's late responses for its own.
+ * Transaction numbers of `askAll` begin here. Those of `flood` are lower, so that neither mistakes
+ * the other's late responses for its own.
  */
 const FIRST_OF_ALL = 0xffff_0000
 
@@ -69,7 +74,10 @@ export class Client {
     for (const socket of this.#sockets) socket.close()
   }
 
-  /** Asks once from each socket, and again until it is answered. Resolves to the answers in the order of the sockets. */
+  /**
+   * Asks once from each socket, and again until it is answered. Resolves to the answers in the
+   * order of the sockets.
+   */
   async askAll(kind: RequestKind): Promise<Buffer[]> {
     const answers = new Map<number, Buffer>()
     this.#received = (packet, from) => {
@@ -86,7 +94,10 @@ export class Client {
     return this.#sockets.map((_, at) => answers.get(at) as Buffer)
   }
 
-  /** Sends requests one after the other, each after a pause. @returns the share that was refused or lost */
+  /**
+   * Sends requests one after the other, each after a pause.
+   * @returns the share that was refused or lost
+   */
   async askInTurn(kind: RequestKind, count: number, pauseMs: number): Promise<number> {
     const socket = this.#sockets[0] as Socket
     let failed = 0
@@ -107,7 +118,10 @@ export class Client {
     return failed / count
   }
 
-  /** Keeps a fixed number of requests in flight for a while. @param drains also waits for the last answers, whose CPU time is then counted */
+  /**
+   * Keeps a fixed number of requests in flight for a while.
+   * @param drains also waits for the last answers, whose CPU time is then counted
+   */
   async flood(
     kind: RequestKind,
     inFlight: number,
@@ -118,7 +132,8 @@ export class Client {
     const faults: Record<string, number> = {}
     let lost = 0
     let isOver = false
-    // A transaction id is a slot and that slot's sequence number, 16 bits each, so that a late response is not mistaken for the next one.
+    // A transaction id is a slot and that slot's sequence number, 16 bits each, so that a late
+    // response is not mistaken for the next one.
     const askedAt = new Float64Array(inFlight)
     const sequences = new Uint16Array(inFlight).fill(randomInt(65_536))
     const ask = (slot: number): void => {
@@ -178,7 +193,9 @@ const ANNOUNCE = 1
 /** Share of the peers that have the whole file. */
 const SEEDS = 0.2
 
-/** Asks a UDP tracker (BEP 15) for a connection id: 8 bytes, which begin at byte 8 of the answer. */
+/**
+ * Asks a UDP tracker (BEP 15) for a connection id: 8 bytes, which begin at byte 8 of the answer.
+ */
 export function connections(port: number): RequestKind {
   return {
     port,
@@ -212,7 +229,8 @@ export function announcements(
   return {
     port,
     ask: (transaction, socket) => {
-      // The stride is a prime, so every peer comes once in a pass, and not in the order in which memory was allocated.
+      // The stride is a prime, so every peer comes once in a pass, and not in the order in which
+      // memory was allocated.
       const number = (asked++ * 104_729) % (hashes.length * peers)
       const peer = number % peers
       packet.set(ids[socket] as Buffer)
@@ -239,7 +257,10 @@ export function portOf(address = ''): number {
   return Number(address.split(':').at(-1))
 }
 
-/** The end of a packet of the Mainline DHT (BEP 5): its transaction, libtorrent's version, and its type. */
+/**
+ * The end of a packet of the Mainline DHT (BEP 5): its transaction, libtorrent's version, and its
+ * type.
+ */
 const DHT_END = /1:t4:(.{4})(?:1:v4:.{4})?1:y1:([req])e$/s
 const NODE_ID = randomBytes(20).toString('latin1')
 
@@ -253,7 +274,10 @@ export function dhtQuery(transaction: number, method: string, hash: Buffer, more
   return packet
 }
 
-/** `get_peers` of random swarms, or of unknown ones. For a known swarm, an answer without peers is a fault: it is what an unproven address gets. */
+/**
+ * `get_peers` of random swarms, or of unknown ones. For a known swarm, an answer without peers is a
+ * fault: it is what an unproven address gets.
+ */
 export function peerQueries(port: number, swarms?: Swarms): RequestKind {
   const endOf = (packet: Buffer) => DHT_END.exec(packet.subarray(-32).toString('latin1')) ?? []
   return {
@@ -286,7 +310,10 @@ export function tokenIn(packet: Buffer): string | undefined {
   return token?.input.slice(token.index, token.index + token[0].length + Number(token[1]))
 }
 
-/** Each slot of a flood alternates between `get_peers` of a random swarm, or a new one, and `announce_peer` with the token of that answer. */
+/**
+ * Each slot of a flood alternates between `get_peers` of a random swarm, or a new one, and
+ * `announce_peer` with the token of that answer.
+ */
 export function dhtAnnouncements(port: number, swarms?: Swarms): RequestKind {
   const lookups = peerQueries(port)
   const slots = new Map<number, { readonly hash: Buffer; token?: string }>()

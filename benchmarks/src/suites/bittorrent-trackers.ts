@@ -23,7 +23,10 @@ import {
 /** The time for all nodes to find each other. */
 const SETTLE_MS = 4_000
 export const WANTED_PEERS = 50
-/** An answer waits for its batch, so Halley needs many requests in flight. More would overflow the socket buffers of the others. */
+/**
+ * An answer waits for its batch, so Halley needs many requests in flight. More would overflow the
+ * socket buffers of the others.
+ */
 export const IN_FLIGHT = { halley: 3_000, queries: 1_000, others: 128 }
 const GATEWAY = [
   '--tracker',
@@ -49,7 +52,11 @@ export function swarmsOf(length: number, peers: number): Swarms {
   return { hashes: Array.from({ length }, () => randomBytes(20)), peers }
 }
 
-/** `contenders` are all trackers, of which the first is `durable`. @param stack ends them @param swarms all that will be announced */
+/**
+ * `contenders` are all trackers, of which the first is `durable`.
+ * @param stack ends them
+ * @param swarms all that will be announced
+ */
 export async function startTrackers(stack: AsyncDisposableStack, swarms: readonly Swarms[]) {
   const folderIn = async (parent: string) => stack.use(await temporaryFolder(parent)).path
   const startNetwork = async (
@@ -81,7 +88,10 @@ export async function startTrackers(stack: AsyncDisposableStack, swarms: readonl
   return { durable, contenders }
 }
 
-/** What Node.js takes to receive a packet and send an answer of the same size as a tracker's, without any work in between. */
+/**
+ * What Node.js takes to receive a packet and send an answer of the same size as a tracker's,
+ * without any work in between.
+ */
 async function startEcho(programs: Programs): Promise<Contender> {
   const source = `
     const socket = require('node:dgram').createSocket({ type: 'udp4', lookup: (at, _, done) => done(null, at, 4) })
@@ -124,7 +134,10 @@ async function startOpentracker(
   }
 }
 
-/** Connects to the tracker, and announces all peers once. On a busy machine, a new gateway may answer nothing for a whole flood. */
+/**
+ * Connects to the tracker, and announces all peers once. On a busy machine, a new gateway may
+ * answer nothing for a whole flood.
+ */
 export async function joinAll(
   client: Client,
   contender: Contender,

@@ -1,5 +1,6 @@
-// Measures announcements by UDP at a BitTorrent gateway, beside opentracker if that is installed, and `get_peers` of the Mainline DHT. All
-// trackers run at once and take turns, so that a busy machine slows them alike. This process is the client.
+// Measures announcements by UDP at a BitTorrent gateway, beside opentracker if that is installed,
+// and `get_peers` of the Mainline DHT. All trackers run at once and take turns, so that a busy
+// machine slows them alike. This process is the client.
 
 import {
   count,

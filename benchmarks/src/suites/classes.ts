@@ -1,5 +1,5 @@
-// Benchmarks classes: the disk space of an instance, and the rollout of a new version. Three processes of `halley
-// start` with default flags are called through halley-dht/client.
+// Benchmarks classes: the disk space of an instance, and the rollout of a new version. Three
+// processes of `halley start` with default flags are called through halley-dht/client.
 
 import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus, Status } from 'halley'

@@ -1,5 +1,6 @@
-// Compares versions of Halley: what a call costs, and how much memory a node takes. A machine's speed drifts by a quarter within seconds,
-// so all versions run at once and are loaded in turn, in short slices. Each round is compared with the baseline's same round.
+// Compares versions of Halley: what a call costs, and how much memory a node takes. A machine's
+// speed drifts by a quarter within seconds, so all versions run at once and are loaded in turn, in
+// short slices. Each round is compared with the baseline's same round.
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { launcherOf } from '../checkout.ts'
@@ -12,8 +13,8 @@ import { usageOf } from '../network/usage.ts'
 import { temporaryFolder } from '../nodes.ts'
 
 /**
- * By `settledMs`, an idle node has freed the memory of its start. V8 compiles by the number of calls, but a lone client would need minutes
- * for `warmCalls`, so the warm-up has a time limit too.
+ * By `settledMs`, an idle node has freed the memory of its start. V8 compiles by the number of
+ * calls, but a lone client would need minutes for `warmCalls`, so the warm-up has a time limit too.
  */
 const FULL = { settledMs: 6_000, warmCalls: 40_000, warmMs: 60_000, rounds: 24 }
 const SHORT: typeof FULL = { settledMs: 0, warmCalls: 1, warmMs: 10_000, rounds: 1 }
@@ -72,7 +73,10 @@ async function startTrial(contender: Contender, load: Load) {
     async takeSlice(): Promise<void> {
       this.calls += await callFor(SLICE_MS)
     },
-    /** A round includes the slices of the others, because a node collects garbage and writes to its disk after its own. */
+    /**
+     * A round includes the slices of the others, because a node collects garbage and writes to its
+     * disk after its own.
+     */
     endRound(): void {
       const { cpuSeconds } = usageOf(contender.pids)
       this.cpuUs.push((1e6 * (cpuSeconds - before)) / this.calls)

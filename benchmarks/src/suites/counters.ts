@@ -1,4 +1,5 @@
-// Compares Halley's main job, an object that changes, with workerd and etcd: the rate and the CPU time of durable changes.
+// Compares Halley's main job, an object that changes, with workerd and etcd: the rate and the CPU
+// time of durable changes.
 import { Program } from '../../../test/support/program.ts'
 import { CASES, type Case, type Rate } from '../counters/loads.ts'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
@@ -27,7 +28,10 @@ export interface Figures
   readonly coldPerSecond?: number
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
-  /** Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to sockets and files. */
+  /**
+   * Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to
+   * sockets and files.
+   */
   readonly messages?: number
   readonly commits?: number
   readonly writtenKb?: number
@@ -49,7 +53,10 @@ export interface CountersResult {
 
 export const ROUNDS = 3
 export const COLD_SECONDS = 2
-/** The warm-up of Halley under the `heaviest` load and under the `lone` client at each node, and that of a `peer`. */
+/**
+ * The warm-up of Halley under the `heaviest` load and under the `lone` client at each node, and
+ * that of a `peer`.
+ */
 export const WARM_SECONDS = { heaviest: 30, lone: 7, peer: 4 }
 
 export const COLUMNS = ['1 object, 1 client', '1 object, 64 clients', '1,000 objects, 64 clients']

@@ -1,4 +1,5 @@
-// What crdt types add to an update: the CPU of three replicas in one process, for the same handler with and without the declaration.
+// What crdt types add to an update: the CPU of three replicas in one process, for the same handler
+// with and without the declaration.
 import { randomUUID } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
-// The comparison of peers.ts in larger networks. Starting them takes long, so only the hash tables take part.
+// The comparison of peers.ts in larger networks. Starting them takes long, so only the hash tables
+// take part.
 import { showMedian, table } from '../figures.ts'
 import {
   bench as benchPeers,

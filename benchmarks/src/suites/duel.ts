@@ -1,6 +1,6 @@
-// Compares the CPU time of a request in several versions of Halley, or with etcd. A machine's speed drifts, so runs that follow each other
-// cannot show a gain of 5 %. Here each side has a cluster of its own, and all run at the same time on one core: whatever slows the machine
-// slows them alike.
+// Compares the CPU time of a request in several versions of Halley, or with etcd. A machine's speed
+// drifts, so runs that follow each other cannot show a gain of 5 %. Here each side has a cluster of
+// its own, and all run at the same time on one core: whatever slows the machine slows them alike.
 import { hash } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -137,7 +137,10 @@ function microsEach(windows: readonly Window[]): number {
   return (1e6 * cpuSeconds) / sum(windows.map((window) => window.answered))
 }
 
-/** The 95 % interval of a gain, by the jackknife: it shows how much the gain depends on any one window. */
+/**
+ * The 95 % interval of a gain, by the jackknife: it shows how much the gain depends on any one
+ * window.
+ */
 function intervalOf(baseline: readonly Window[], own: readonly Window[]): number {
   const gains = own.map(
     (_, at) => microsEach(baseline.toSpliced(at, 1)) / microsEach(own.toSpliced(at, 1))

@@ -1,5 +1,5 @@
-// Measures what an idle node uses, in a network of three and alone with many active objects, and how long it takes to start with these
-// objects. The nodes are programs, `halley start`.
+// Measures what an idle node uses, in a network of three and alone with many active objects, and
+// how long it takes to start with these objects. The nodes are programs, `halley start`.
 
 import { glob, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -17,7 +17,9 @@ import { HANDLERS } from './peers.ts'
 const ROUNDS = { idle: 3, starts: 5 }
 /** The time until V8 has optimised an idle node's code. */
 const COMPILE_SECONDS = 60
-/** Longer than the time between two pings on a connection, which are the rarest regular messages. */
+/**
+ * Longer than the time between two pings on a connection, which are the rarest regular messages.
+ */
 const WATCH_SECONDS = 40
 
 export interface FootprintResult {
@@ -29,7 +31,10 @@ export interface FootprintResult {
   readonly start: { readonly none: Started; readonly all: Started }
 }
 
-/** Milliseconds from the start of the process until it says that it is up, and until it answers a get. */
+/**
+ * Milliseconds from the start of the process until it says that it is up, and until it answers a
+ * get.
+ */
 type Started = Medians<'upMs' | 'answersMs'>
 
 export async function bench(input = '1000000', isShort = false): Promise<FootprintResult> {

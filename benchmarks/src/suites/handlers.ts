@@ -1,7 +1,8 @@
-// What a handler costs without a network: in Halley's sandbox, and in plain QuickJS with a new context for each call.
+// What a handler costs without a network: in Halley's sandbox, and in plain QuickJS with a new
+// context for each call.
 //
-// A new context also isolates objects from each other, and bounds memory and stack, but not the time that built-ins take. The sandbox
-// counts every instruction and bounds built-ins, too.
+// A new context also isolates objects from each other, and bounds memory and stack, but not the
+// time that built-ins take. The sandbox counts every instruction and bounds built-ins, too.
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { getQuickJS, type QuickJSWASMModule } from 'quickjs-emscripten'
 import { type Spread, table, withSpread } from '../figures.ts'

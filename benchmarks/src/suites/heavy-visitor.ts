@@ -1,4 +1,5 @@
-// The heavy visitor of the suite `shares`. It runs in a worker thread, so that it does not delay the measurement of the others.
+// The heavy visitor of the suite `shares`. It runs in a worker thread, so that it does not delay
+// the measurement of the others.
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'

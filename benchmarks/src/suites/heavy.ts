@@ -1,5 +1,6 @@
-// Measures classes that do real work, on one `halley start` that is asked through halley-dht/client: a long call, what it does to the calls
-// of other instances, and a Yjs document that an instance keeps in its cache.
+// Measures classes that do real work, on one `halley start` that is asked through
+// halley-dht/client: a long call, what it does to the calls of other instances, and a Yjs document
+// that an instance keeps in its cache.
 
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
@@ -143,7 +144,8 @@ async function measureTyping(client: Client, cpuMs: CpuMs, keystrokes: number): 
   const refused = editors[0].type(1, 'k')
   const refuse = () => assert.rejects(notebook('0').edit(refused, 0), { code: 'TOO_LONG' })
   const refusalMs = await cpuMs(keystrokes, refuse)
-  // The editor has this keystroke, so the node needs it too. The next one shows whether the refusals have caused a rebuild.
+  // The editor has this keystroke, so the node needs it too. The next one shows whether the
+  // refusals have caused a rebuild.
   await notebook('0').edit(refused, 2 * CHARACTERS)
   await press(0)
   const plainMs = await cpuMs(keystrokes, () => notebook('plain').store(refused))
@@ -167,7 +169,10 @@ class Editor {
     return this.#doc.getText().length
   }
 
-  /** Inserts the text so many times, and returns the update. The cursor jumps after each word, and now and then between keystrokes. */
+  /**
+   * Inserts the text so many times, and returns the update. The cursor jumps after each word, and
+   * now and then between keystrokes.
+   */
   type(times: number, text: string): Uint8Array {
     let update: Uint8Array = new Uint8Array()
     this.#doc.once('update', (made: Uint8Array) => (update = made))

@@ -1,4 +1,5 @@
-// The same small program for Halley and for hyperswarm (../pair), between two NATs. Each runs from its installed package.
+// The same small program for Halley and for hyperswarm (../pair), between two NATs. Each runs from
+// its installed package.
 import { execFileSync } from 'node:child_process'
 import { cpSync, readFileSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'

@@ -1,5 +1,5 @@
-// Benchmarks indexes: a page beside an ordered read, and a build under load. Three processes of `halley start`
-// with default flags are called through halley-dht/client.
+// Benchmarks indexes: a page beside an ordered read, and a build under load. Three processes of
+// `halley start` with default flags are called through halley-dht/client.
 
 import { randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
@@ -50,7 +50,10 @@ interface Player {
 
 export interface IndexesResult {
   readonly instances: number
-  /** Medians, with one request in flight: of a method that reads, and of a page among few and among many instances. */
+  /**
+   * Medians, with one request in flight: of a method that reads, and of a page among few and among
+   * many instances.
+   */
   readonly ms: Medians<'read' | 'few' | 'many'>
   readonly build: Medians<'seconds' | 'p99Ms' | 'calmP99Ms'>
 }

@@ -1,7 +1,9 @@
-// What real nodes cost as their network grows: a join, a visitor's first get, a lookup, a connection, and rest.
+// What real nodes cost as their network grows: a join, a visitor's first get, a lookup, a
+// connection, and rest.
 //
-// The network of each system grows from one size to the next. All its nodes run in one process (joins/swarm.ts), so the CPU time is that of
-// both ends of every exchange. Visitors run in a second process.
+// The network of each system grows from one size to the next. All its nodes run in one process
+// (joins/swarm.ts), so the CPU time is that of both ends of every exchange. Visitors run in a
+// second process.
 import { figure, mean, meaningOfSpread, median, showRounds, sum, table } from '../figures.ts'
 import type { Swarm } from '../joins/swarm.ts'
 import { type Failure, startChild } from '../network/child.ts'
@@ -38,7 +40,10 @@ const LABELS = {
 
 type Figures = Partial<Record<keyof typeof LABELS, number>>
 
-/** A network that has failed, or did not reach its size in time, has no figures. It is the last one of its system. */
+/**
+ * A network that has failed, or did not reach its size in time, has no figures. It is the last one
+ * of its system.
+ */
 interface Measured {
   readonly system: string
   readonly size: number
@@ -80,7 +85,10 @@ function chosen(input: string) {
   }
 }
 
-/** Yields the networks of one system. Its failure is a result too, and leaves the other systems to be measured. */
+/**
+ * Yields the networks of one system. Its failure is a result too, and leaves the other systems to
+ * be measured.
+ */
 export async function* measure(
   system: string,
   sizes: readonly number[],
@@ -184,7 +192,10 @@ async function visitors({ swarm, others, bootstrap, plan, firstKey }: Scene) {
   }
 }
 
-/** The network serves gets, one at a time, while many nodes join it. Afterwards some of those read the same keys. */
+/**
+ * The network serves gets, one at a time, while many nodes join it. Afterwards some of those read
+ * the same keys.
+ */
 async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: number) {
   let burstSeconds: number | undefined
   const joining = others

@@ -1,4 +1,5 @@
-// Measures the CPU time of requests that carry much data, beside etcd, and of a command beside Node's own start.
+// Measures the CPU time of requests that carry much data, beside etcd, and of a command beside
+// Node's own start.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

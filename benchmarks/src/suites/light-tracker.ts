@@ -1,5 +1,6 @@
-// What an announcement costs a tracker that gets few of them, so that they share neither a batch nor a wake-up. The suite `bittorrent`
-// measures the same trackers at full load. Here all get their announcements at the same time.
+// What an announcement costs a tracker that gets few of them, so that they share neither a batch
+// nor a wake-up. The suite `bittorrent` measures the same trackers at full load. Here all get their
+// announcements at the same time.
 import { setTimeout } from 'node:timers/promises'
 import {
   count,
@@ -14,7 +15,10 @@ import { cpuMicrosOf } from '../network/usage.ts'
 import { Client } from './bittorrent-client.ts'
 import { IN_FLIGHT, joinAll, startTrackers, swarmsOf, type Trial } from './bittorrent-trackers.ts'
 
-/** After a flood, a gateway still writes and collects garbage. `settleSeconds` keeps that out of the next round. */
+/**
+ * After a flood, a gateway still writes and collects garbage. `settleSeconds` keeps that out of the
+ * next round.
+ */
 const FULL = {
   rounds: 3,
   perSecond: 10,

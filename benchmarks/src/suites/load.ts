@@ -1,4 +1,5 @@
-// Measures Halley alone under different loads: more requests in flight, larger values, more puts, hot keys, and fixed rates.
+// Measures Halley alone under different loads: more requests in flight, larger values, more puts,
+// hot keys, and fixed rates.
 import { count, failed, percent, showMedian, table } from '../figures.ts'
 import type { Load, Pace, Popularity } from '../network/load.ts'
 import {
@@ -22,7 +23,10 @@ const SIZES = [
 const GETS = [0.95, 0.5] as const
 /** The fixed rates, as shares of the rate with IN_FLIGHT requests in flight. */
 const SHARES = [0.1, 0.25, 0.5, 0.75, 0.9] as const
-/** A round at a low rate lasts until it has sent this many requests, so that 20 of them lie beyond its p99. */
+/**
+ * A round at a low rate lasts until it has sent this many requests, so that 20 of them lie beyond
+ * its p99.
+ */
 const PACED_REQUESTS = 2_000
 
 export interface LoadResult {

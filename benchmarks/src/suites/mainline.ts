@@ -1,5 +1,6 @@
-// Measures the CPU that gateways take for queries of the Mainline DHT, beside a node of libtorrent. All run at once, and take turns under load, so that a
-// busy machine slows them alike. This process is the client.
+// Measures the CPU that gateways take for queries of the Mainline DHT, beside a node of libtorrent.
+// All run at once, and take turns under load, so that a busy machine slows them alike. This process
+// is the client.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { Programs } from '../../../test/support/program.ts'
@@ -116,7 +117,8 @@ export async function bench(_input?: string, isShort = false): Promise<MainlineR
   await measureFloods('hot', (port) => peerQueries(port, hot))
   await measureFloods('unknown', peerQueries)
 
-  // After the floods, deferred puts and garbage collection would count as the cost at rest, and make those of calm requests negative.
+  // After the floods, deferred puts and garbage collection would count as the cost at rest, and
+  // make those of calm requests negative.
   if (!isShort) await setTimeout(SETTLE_MS)
   const idle = await Promise.all(systems.map(idleShareOf))
   const together = (
@@ -211,7 +213,9 @@ async function inTurn(
   )
 }
 
-/** The share of a core that the system takes without requests, once its deferred puts have ended. */
+/**
+ * The share of a core that the system takes without requests, once its deferred puts have ended.
+ */
 async function idleShareOf({ pids }: System): Promise<number> {
   await setTimeout(2_000)
   const [before, begun] = [cpuMicrosOf(pids), performance.now()]
@@ -219,7 +223,10 @@ async function idleShareOf({ pids }: System): Promise<number> {
   return (cpuMicrosOf(pids) - before) / (1_000 * (performance.now() - begun))
 }
 
-/** The cost of each of the FEW requests that `act` sends to every node. The last call of `isDone` is not counted. */
+/**
+ * The cost of each of the FEW requests that `act` sends to every node. The last call of `isDone` is
+ * not counted.
+ */
 async function beyondIdle(
   system: System,
   idleShare: number,
@@ -237,7 +244,10 @@ async function beyondIdle(
   }, 'the deferred puts')
 }
 
-/** Uses up the gets and puts that a gateway makes at once. Announcements to one swarm leave only one put deferred. */
+/**
+ * Uses up the gets and puts that a gateway makes at once. Announcements to one swarm leave only one
+ * put deferred.
+ */
 async function makeBusy(system: System, joinHot: KindAt): Promise<void> {
   for (const kindAt of [peerQueries, joinHot])
     await Promise.all(

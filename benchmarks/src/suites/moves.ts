@@ -1,4 +1,5 @@
-// Measures how fast copies move between real nodes that are 50 ms apart, when one of four dies, a new one joins, and that one leaves again.
+// Measures how fast copies move between real nodes that are 50 ms apart, when one of four dies, a
+// new one joins, and that one leaves again.
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -100,7 +101,10 @@ async function measureAll(
 
 interface Sample {
   readonly at: number
-  /** Copies that the members have ever stored: those that they hold, and those that they have dropped. */
+  /**
+   * Copies that the members have ever stored: those that they hold, and those that they have
+   * dropped.
+   */
   readonly stored: number
   readonly held: number
   readonly transfers: number
@@ -135,7 +139,10 @@ async function measure(
   }
 }
 
-/** Samples the nodes until only the members run, all of them hold some keys, and together they hold N copies of each. */
+/**
+ * Samples the nodes until only the members run, all of them hold some keys, and together they hold
+ * N copies of each.
+ */
 async function samplesUntilSettled(
   cluster: Cluster,
   members: readonly string[],

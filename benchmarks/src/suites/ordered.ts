@@ -1,5 +1,5 @@
-// Benchmarks ordered objects: the latency of a read, and the time of a failover. Three processes of `halley start` are called over HTTP, and
-// proxies between them add network delay.
+// Benchmarks ordered objects: the latency of a read, and the time of a failover. Three processes of
+// `halley start` are called over HTTP, and proxies between them add network delay.
 
 import { eventually, until } from '../../../test/support/wait.ts'
 import { figure, meaningOfSpread, median, table } from '../figures.ts'

@@ -1,7 +1,9 @@
-// Compares Halley with other distributed stores: latency, throughput and memory of equally large networks on this machine.
+// Compares Halley with other distributed stores: latency, throughput and memory of equally large
+// networks on this machine.
 //
-// The systems run in alternating rounds, so that noise affects all alike. The processes of the other systems are suspended meanwhile,
-// because their idle nodes together would use most of a core.
+// The systems run in alternating rounds, so that noise affects all alike. The processes of the
+// other systems are suspended meanwhile, because their idle nodes together would use most of a
+// core.
 import { existsSync, readFileSync } from 'node:fs'
 import { count, failed, figure, showMedian, sum, table } from '../figures.ts'
 import type { Pace, SampleSize } from '../network/load.ts'
@@ -100,7 +102,10 @@ const STEPS = [
   { step: 'get greeting', kind: 'greeting', gets: 1 }
 ] as const
 
-/** A slow machine takes fewer rounds, so that the suite ends in time. The second size needs seven minutes of it. */
+/**
+ * A slow machine takes fewer rounds, so that the suite ends in time. The second size needs seven
+ * minutes of it.
+ */
 const MAX_MS = 22 * 60_000
 const NEXT_SIZE_MS = 7 * 60_000
 /** A node that takes longer for one step counts as failed. */
@@ -191,7 +196,10 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
   return { rounds, seconds, warmUpSeconds, versions: Object.fromEntries(versions), networks }
 }
 
-/** The network of one system, and what was measured of it. Its failure is a result too, and leaves the other systems to be measured. */
+/**
+ * The network of one system, and what was measured of it. Its failure is a result too, and leaves
+ * the other systems to be measured.
+ */
 export class Entry implements AsyncDisposable {
   readonly peer: Peer
   readonly steps = new Map<string, Measured[]>()
@@ -295,7 +303,10 @@ async function warmUp(network: Network, { rounds, warmUpSeconds }: Plan): Promis
   }
 }
 
-/** Takes a network through all steps, and adds what was measured to `found`. In each round, requests go through another node. */
+/**
+ * Takes a network through all steps, and adds what was measured to `found`. In each round, requests
+ * go through another node.
+ */
 async function takeSteps(
   peer: Peer,
   network: Network,

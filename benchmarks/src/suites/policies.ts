@@ -1,5 +1,6 @@
-// Measures the CPU that a tracker object adds to an announcement, in swarms of three sizes. The gateways run at once and take turns, so that a busy
-// machine slows them alike. This process is the client.
+// Measures the CPU that a tracker object adds to an announcement, in swarms of three sizes. The
+// gateways run at once and take turns, so that a busy machine slows them alike. This process is the
+// client.
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
@@ -17,7 +18,10 @@ const EXAMPLE = new URL('../../../examples/tracker-objects/hide-seeds.aso.ts', i
 /** Answers of each gateway before a measurement, so that its code and its sandbox are compiled. */
 const WARM_UP = 15_000
 const NONE = 'no object'
-/** An answer waits for its round of the ledger, so a gateway needs many requests in flight. A slow one would leave them to its next turn. */
+/**
+ * An answer waits for its round of the ledger, so a gateway needs many requests in flight. A slow
+ * one would leave them to its next turn.
+ */
 const IN_FLIGHT = { fast: 500, slow: 50 }
 
 export interface PoliciesResult {

@@ -1,5 +1,5 @@
-// A quick regression check: does a change make requests slower? Nodes of this checkout and of an earlier commit run side by side and are
-// measured alternately, so that noise affects both.
+// A quick regression check: does a change make requests slower? Nodes of this checkout and of an
+// earlier commit run side by side and are measured alternately, so that noise affects both.
 import { checkOut } from '../checkout.ts'
 import { count, figure, median, table } from '../figures.ts'
 import { combined, type Measured, measure, Network } from '../network/network.ts'

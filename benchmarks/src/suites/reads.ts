@@ -1,12 +1,15 @@
-// Benchmarks a call that reads another instance, beside a client that makes both calls itself. Three processes of `halley start` with
-// default flags are called through halley-dht/client.
+// Benchmarks a call that reads another instance, beside a client that makes both calls itself.
+// Three processes of `halley start` with default flags are called through halley-dht/client.
 
 import type { Client } from '../../../packages/interfaces/client/src/index.ts'
 import { type Medians, median, showMedian, table } from '../figures.ts'
 import { startNodes } from '../nodes.ts'
 import { inTurns, latenciesOf } from '../requests.ts'
 
-/** Enough that the leaders of a project, of its organization and the client's node meet in every combination. */
+/**
+ * Enough that the leaders of a project, of its organization and the client's node meet in every
+ * combination.
+ */
 const INSTANCES = 100
 /** V8 needs about a minute of this load to compile the calls' paths. */
 const ROUNDS = { warmUp: 10, rounds: 9, calls: 300 }

@@ -1,4 +1,5 @@
-// Replaces a member of a large ordered object by an empty node while a client writes, and waits until that is a current member of all groups.
+// Replaces a member of a large ordered object by an empty node while a client writes, and waits
+// until that is a current member of all groups.
 
 import { setTimeout } from 'node:timers/promises'
 import type { GroupView } from 'halley'

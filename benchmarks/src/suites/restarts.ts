@@ -1,5 +1,5 @@
-// Measures how soon a class serves again after all five nodes were killed, and after a partition has healed
-// (restarts-healing.ts). The nodes keep their ports.
+// Measures how soon a class serves again after all five nodes were killed, and after a partition
+// has healed (restarts-healing.ts). The nodes keep their ports.
 
 import { setTimeout } from 'node:timers/promises'
 import { instanceKey, orderedKey } from '../../../packages/dht/model/src/index.ts'
@@ -13,7 +13,10 @@ import { meaningOfSpread, showRounds, table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 import { ask } from '../nodes.ts'
 
-/** Outgoing sockets are not bound to this address. So a node's ports stay free while the node is down. */
+/**
+ * Outgoing sockets are not bound to this address. So a node's ports stay free while the node is
+ * down.
+ */
 export const HOST = '127.0.0.2'
 /** How long the nodes are down in each round. */
 const DOWN_MS = [4_000, 1_000, 4_000]
@@ -22,7 +25,10 @@ export const UP_MS = 4_000
 /** A busy machine yields a bad figure instead of an error. */
 export const PATIENT_MS = 240_000
 
-/** In seconds. TCP retransmits after about 13 s and then not before 26 s, so the second one is its worst case. */
+/**
+ * In seconds. TCP retransmits after about 13 s and then not before 26 s, so the second one is its
+ * worst case.
+ */
 const PARTITIONS = ['5', '15']
 
 /** Of the five nodes, the first is the bootstrap node of the others. */
@@ -41,7 +47,10 @@ const RUNS = [
 ] as const
 
 export interface Times {
-  /** From the launch of the processes until the last node has started. The other times count from there, or from the end of a partition. */
+  /**
+   * From the launch of the processes until the last node has started. The other times count from
+   * there, or from the end of a partition.
+   */
   readonly startMs?: number
   /** Until each group has stored a value, which needs no sandbox. */
   readonly putMs: number
@@ -63,7 +72,8 @@ export async function bench(_input?: string, isShort = false): Promise<RestartsR
     ]
   const rows: Row[] = []
   for (const [placement, fault] of RUNS) {
-    // Once a node has stayed away, the network is no longer the same, so the next round needs a new one.
+    // Once a node has stayed away, the network is no longer the same, so the next round needs a new
+    // one.
     const networks = fault === 'all return' ? [DOWN_MS] : DOWN_MS.map((ms) => [ms])
     const rounds = await Array.fromAsync(networks, (downMs) => measure(placement, fault, downMs))
     rows.push({
@@ -134,7 +144,10 @@ async function measure(
   return rounds
 }
 
-/** Deploys a class. Returns the requests to each group that has a majority among `nodes`, which go to `urls`. */
+/**
+ * Deploys a class. Returns the requests to each group that has a majority among `nodes`, which go
+ * to `urls`.
+ */
 export async function prepare(first: Started, nodes: readonly Started[], urls: readonly string[]) {
   await send('PUT', `${first.http}/v1/classes/counter`, { code: await counterCode(1) })
   const groups = await groupsWithMajority(first, nodes)
@@ -149,7 +162,10 @@ export async function prepare(first: Started, nodes: readonly Started[], urls: r
   return { ids, putAll, callAll }
 }
 
-/** For each group that has a majority among these nodes: whether a key belongs to it. Waits until all groups have their three members. */
+/**
+ * For each group that has a majority among these nodes: whether a key belongs to it. Waits until
+ * all groups have their three members.
+ */
 async function groupsWithMajority(
   { http }: Started,
   nodes: readonly Started[]

@@ -1,5 +1,5 @@
-// Measures rooms through real gateways and clients: the cursors of 50 users beside a Durable Object on workerd, one broadcast to 10,000
-// listeners, and a keystroke in Yjs documents of several sizes.
+// Measures rooms through real gateways and clients: the cursors of 50 users beside a Durable Object
+// on workerd, one broadcast to 10,000 listeners, and a keystroke in Yjs documents of several sizes.
 
 import { join } from 'node:path'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
@@ -51,7 +51,8 @@ export const bench = repeated(async (input, isShort): Promise<RoomsResult> => {
   const parts = input?.toLowerCase().split(',') ?? PARTS
   if (!parts.every((part) => PARTS.includes(part)))
     throw new RangeError(`${input} is not a list of parts (${PARTS.join(', ')}).`)
-  // The joins are stored, and reach the database with a checkpoint that has to be over before the moves are measured.
+  // The joins are stored, and reach the database with a checkpoint that has to be over before the
+  // moves are measured.
   const seconds = isShort ? { warm: 2, measured: 3 } : { warm: 20, measured: 8 }
   const moves: Moves[] = []
   const keystrokes: Keystrokes[] = []

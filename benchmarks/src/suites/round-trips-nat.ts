@@ -1,4 +1,5 @@
-// How long a program on a laptop waits for a peer on another, when both are behind NAT. round-trips/behind-nat.ts runs the networks.
+// How long a program on a laptop waits for a peer on another, when both are behind NAT.
+// round-trips/behind-nat.ts runs the networks.
 import { table } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'
 import type { Steps } from '../round-trips/laptops.ts'

@@ -1,4 +1,5 @@
-// How long a program that has just joined waits for its first request, in round trips. round-trips/main.ts runs the networks.
+// How long a program that has just joined waits for its first request, in round trips.
+// round-trips/main.ts runs the networks.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { median, table } from '../figures.ts'

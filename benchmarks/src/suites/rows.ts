@@ -1,5 +1,5 @@
-// Measures what it costs to add a row to a small object and to a large one. All traffic between the nodes passes the proxies, which
-// count its bytes.
+// Measures what it costs to add a row to a small object and to a large one. All traffic between the
+// nodes passes the proxies, which count its bytes.
 
 import { setTimeout } from 'node:timers/promises'
 import { LOG_WAIT_MS } from '../../../packages/dht/storage/src/limits.ts'
@@ -14,7 +14,10 @@ const LARGE_MB = 100
 /** Rows that each measurement adds, and how many of them are in flight. */
 const ADDED = 2_000
 const AT_ONCE = 8
-/** Unmeasured batches, so that V8 has compiled the code. Without them, the first column seems the most expensive. */
+/**
+ * Unmeasured batches, so that V8 has compiled the code. Without them, the first column seems the
+ * most expensive.
+ */
 const WARM_UPS = 10
 
 /** Of all nodes, for one row of 100 bytes. */

@@ -1,8 +1,8 @@
-// Measures what one request costs as the network, its clients and its objects grow: CPU time of all processes, and bytes sent.
-// A system scales if the cost per request stays the same.
+// Measures what one request costs as the network, its clients and its objects grow: CPU time of all
+// processes, and bytes sent. A system scales if the cost per request stays the same.
 //
-// All nodes share this machine, so throughput says little about a network of many machines, whereas the cost per request carries over. The
-// usage of idle nodes is subtracted.
+// All nodes share this machine, so throughput says little about a network of many machines, whereas
+// the cost per request carries over. The usage of idle nodes is subtracted.
 import { setTimeout } from 'node:timers/promises'
 import {
   count,
@@ -57,7 +57,10 @@ const VARIED = {
 } as const
 type Varied = keyof typeof VARIED
 
-/** What the page shows. In the other groups, the differences are smaller than the drift of a shared machine between two rows. */
+/**
+ * What the page shows. In the other groups, the differences are smaller than the drift of a shared
+ * machine between two rows.
+ */
 const USUAL: readonly Varied[] = ['nodes', 'clients', 'valueBytes']
 
 interface Plan {
@@ -69,7 +72,8 @@ interface Plan {
 }
 
 const MEASURES: Readonly<Record<Varied, (plan: Plan) => AsyncIterable<Row>>> = {
-  // More processes would starve each other on two cores. The suite `unseen` measures larger networks.
+  // More processes would starve each other on two cores. The suite `unseen` measures larger
+  // networks.
   async *nodes(plan) {
     for (const at of plan.some([5, 10, 20])) {
       await using network = await start(at, plan)
@@ -148,7 +152,8 @@ async function start(
 
 /**
  * The costs of gets and of puts, through the first node.
- * @param isFresh whether the puts create objects. If not, they replace existing ones, and the objects are not created first
+ * @param isFresh whether the puts create objects. If not, they replace existing ones, and the
+ *   objects are not created first
  */
 async function costsOf(
   network: Network,

@@ -1,4 +1,5 @@
-// The counters of the suite `counters` in other setups of three nodes: always-writable, far apart, and after the death of their leader.
+// The counters of the suite `counters` in other setups of three nodes: always-writable, far apart,
+// and after the death of their leader.
 import { count, showMedian, table } from '../figures.ts'
 import { COLUMNS, type CountersResult, type Row, runContenders } from './counters.ts'
 

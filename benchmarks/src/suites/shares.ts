@@ -1,5 +1,6 @@
-// Measures the latency of a page's visitors while one of them sends the most expensive requests that it can (heavy-visitor.ts). One process
-// of `halley start` serves them all, and phases with and without the heavy visitor alternate.
+// Measures the latency of a page's visitors while one of them sends the most expensive requests
+// that it can (heavy-visitor.ts). One process of `halley start` serves them all, and phases with
+// and without the heavy visitor alternate.
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -21,7 +22,10 @@ import {
 
 const OTHERS = { visitors: 20, perSecond: 300 }
 
-/** `burst`: the heavy visitor has begun, and uses up what it may take at once. In a shorter flood, one checkpoint would decide the p99. */
+/**
+ * `burst`: the heavy visitor has begun, and uses up what it may take at once. In a shorter flood,
+ * one checkpoint would decide the p99.
+ */
 const PHASE_MS = { warmUp: 30_000, quiet: 3_000, burst: 1_500, flooded: 10_000 }
 
 interface Latency {
@@ -71,7 +75,10 @@ export const bench = repeated(async (_input, isShort): Promise<SharesResult> => 
   return { quiet: latencyOf(quiet), floods }
 })
 
-/** Sends calls at a steady rate, whether or not earlier ones are answered. Returns their latencies; NaN for those that failed. */
+/**
+ * Sends calls at a steady rate, whether or not earlier ones are answered. Returns their latencies;
+ * NaN for those that failed.
+ */
 async function visit(client: HttpClient, ms: number): Promise<number[]> {
   const call = async (number: number): Promise<number> => {
     const visitor = number % OTHERS.visitors

@@ -1,4 +1,5 @@
-// The setup of the suites `rows` and `replacement`: three nodes behind proxies, with a class whose instances fill up with rows.
+// The setup of the suites `rows` and `replacement`: three nodes behind proxies, with a class whose
+// instances fill up with rows.
 
 import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'

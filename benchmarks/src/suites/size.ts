@@ -1,7 +1,9 @@
-// Three large nodes under load, while every background duty runs: how long does the event loop stall, and what do clients see of it?
+// Three large nodes under load, while every background duty runs: how long does the event loop
+// stall, and what do clients see of it?
 //
-// The duties that a node schedules itself (DUTIES) run throughout, and counters show that they did. Those that an operator or a restart
-// causes have a phase each, so that a stall can be traced to its cause.
+// The duties that a node schedules itself (DUTIES) run throughout, and counters show that they did.
+// Those that an operator or a restart causes have a phase each, so that a stall can be traced to
+// its cause.
 import { setTimeout } from 'node:timers/promises'
 import type { HealthView } from 'halley'
 import { classCode } from '../../../test/support/class-code.ts'
@@ -60,7 +62,10 @@ export interface SizeResult {
   readonly runs: readonly Run[]
 }
 
-/** @param input numbers of keys, and a folder in which the filled databases are kept for the next run */
+/**
+ * @param input numbers of keys, and a folder in which the filled databases are kept for the next
+ *   run
+ */
 export async function bench(input = '', isShort = false): Promise<SizeResult> {
   const words = input.split(',').map((word) => word.trim())
   const kept = words.find((word) => word.includes('/'))
@@ -94,7 +99,8 @@ async function run(
   ])
   const filled = figure(cluster.fileBytes / 1e6)
   const phases: Phase[] = []
-  // The last node gets no requests, because it is restarted. Before the start there are none at all.
+  // The last node gets no requests, because it is restarted. Before the start there are none at
+  // all.
   const load = (): Load => ({
     urls: cluster.nodes.slice(0, -1).map(({ http }) => http),
     keys,
@@ -162,7 +168,10 @@ async function start(cluster: LargeCluster): Promise<void> {
   await cluster.healthy()
 }
 
-/** Each health check counts the copies, and polls the Raft groups. The phase lasts until every duty has run. */
+/**
+ * Each health check counts the copies, and polls the Raft groups. The phase lasts until every duty
+ * has run.
+ */
 async function monitor(cluster: LargeCluster, seconds: number): Promise<void> {
   const end = performance.now() + 1_000 * seconds
   let idle: string[] = []
@@ -179,14 +188,19 @@ async function monitor(cluster: LargeCluster, seconds: number): Promise<void> {
   await until(hasAllRun, () => `the counters ${idle.join(', ')}`, 1_000 * seconds + 5 * LIMIT_MS)
 }
 
-/** The node replays its log, reads its index, receives hints, and catches up with its Raft groups. */
+/**
+ * The node replays its log, reads its index, receives hints, and catches up with its Raft groups.
+ */
 async function restart(cluster: LargeCluster): Promise<void> {
   await cluster.kill()
   await cluster.start()
   await cluster.healthy()
 }
 
-/** A node with a schedule and without a backup begins one a few seconds after its start. The export checks itself against a listing of all keys. */
+/**
+ * A node with a schedule and without a backup begins one a few seconds after its start. The export
+ * checks itself against a listing of all keys.
+ */
 async function scheduledExport(cluster: LargeCluster): Promise<void> {
   await cluster.kill()
   const { program } = await cluster.start(['--backup-every', '1d'])

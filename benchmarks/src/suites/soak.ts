@@ -1,10 +1,12 @@
-// Runs a network at half of its highest load for a long time. Memory, open files and CPU time must not grow, and no request may fail.
+// Runs a network at half of its highest load for a long time. Memory, open files and CPU time must
+// not grow, and no request may fail.
 //
-// Other programs on the machine change its speed. So at the end, the CPU time of the old nodes and that of a new network are measured
-// alternately, under the same load: only what differs then is due to age.
+// Other programs on the machine change its speed. So at the end, the CPU time of the old nodes and
+// that of a new network are measured alternately, under the same load: only what differs then is
+// due to age.
 //
-// The first node receives gets and puts of passive objects, and the second one gets that a handler answers. Each kind runs at a quarter of
-// its highest rate.
+// The first node receives gets and puts of passive objects, and the second one gets that a handler
+// answers. Each kind runs at a quarter of its highest rate.
 import {
   count,
   failed,

@@ -1,5 +1,5 @@
-// Dynamo's measure of a cluster: the share of requests that succeed within 300 ms, at a fixed rate, while nodes fail. The files in storm/
-// measure the rows. This one chooses and shows them.
+// Dynamo's measure of a cluster: the share of requests that succeed within 300 ms, at a fixed rate,
+// while nodes fail. The files in storm/ measure the rows. This one chooses and shows them.
 import {
   type Cell,
   count,
@@ -41,7 +41,10 @@ function chosenBy(input: string | undefined, isShort: boolean): string[] {
   return [...new Set(names)]
 }
 
-/** Saved rows stay only if they have the same plan, because the text above the table describes all rows. */
+/**
+ * Saved rows stay only if they have the same plan, because the text above the table describes all
+ * rows.
+ */
 export function merge(saved: StormResult | undefined, fresh: StormResult): StormResult {
   if (saved === undefined || JSON.stringify(saved.plan) !== JSON.stringify(fresh.plan)) return fresh
   return { plan: fresh.plan, rows: { ...saved.rows, ...fresh.rows } }
@@ -114,7 +117,10 @@ function eventLines(name: string, { events }: RowResult, plan: Plan): Cell[][] {
   )
 }
 
-/** The median percentage of one event's rounds, and the range in full, because `99.9 ± 4` would suggest more than 100 %. */
+/**
+ * The median percentage of one event's rounds, and the range in full, because `99.9 ± 4` would
+ * suggest more than 100 %.
+ */
 export function showTimely(rounds: readonly EventResult[]): string {
   const shares = rounds.map(({ timelyPercent }) => timelyPercent)
   const [least, most] = [Math.min(...shares), Math.max(...shares)]

@@ -1,4 +1,5 @@
-// Clients that each join a new swarm, by DHT, UDP or HTTP. Unlike the floods of bittorrent-client.ts, they can arrive at any rate, whatever the gateway answers.
+// Clients that each join a new swarm, by DHT, UDP or HTTP. Unlike the floods of
+// bittorrent-client.ts, they can arrive at any rate, whatever the gateway answers.
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
-// Finds the peak rate of BitTorrent gateways, offers them twice as much, and checks that they are well afterwards. This process is the client.
+// Finds the peak rate of BitTorrent gateways, offers them twice as much, and checks that they are
+// well afterwards. This process is the client.
 import { writeFile } from 'node:fs/promises'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { Program } from '../../../test/support/program.ts'
@@ -31,13 +32,22 @@ const PHASES_MS = {
 }
 const PROMPT_MS = 2_000
 const RECOVERY_MS = 3_000
-/** The pools of clients, for each gateway, of which the faster gives its peak. The plain UDP tracker answers in batches, and so needs more. */
+/**
+ * The pools of clients, for each gateway, of which the faster gives its peak. The plain UDP tracker
+ * answers in batches, and so needs more.
+ */
 const POOLS = { batched: [1_000, 2_000], other: [100, 300] } as const
 /** How long a refused client of a pool waits, so that refusals do not lower the peak. */
 const RETRY_MS = 200
-/** A new gateway discards its compiled code in its first quiet second after the third. That has to happen before the warm-up. */
+/**
+ * A new gateway discards its compiled code in its first quiet second after the third. That has to
+ * happen before the warm-up.
+ */
 const SETTLE_MS = 5_000
-/** Clients that start in one round of this process's event loop, which reads 32 packets of a socket. More would overflow its own buffer. */
+/**
+ * Clients that start in one round of this process's event loop, which reads 32 packets of a socket.
+ * More would overflow its own buffer.
+ */
 const STARTS_IN_A_ROW = 16
 
 type Join = Clients['join']
@@ -100,7 +110,8 @@ async function measure(
     await using row = new AsyncDisposableStack()
     row.defer(() => move(cores?.all, cores?.all))
     await move(cores?.nodes, cores?.clients)
-    // A client costs nearly as much as a plain tracker's answer, so one core of clients cannot overload a whole core.
+    // A client costs nearly as much as a plain tracker's answer, so one core of clients cannot
+    // overload a whole core.
     const isHalved = size === 1 && !hasPolicy && way !== 'dht' && cores !== undefined
     if (isHalved) {
       const spinner = new Program('taskset', ['-c', cores.nodes, 'sh', '-c', 'while :; do :; done'])
@@ -149,7 +160,10 @@ async function clientsOf(
   return way === 'udp' ? udpClients(port) : httpClients(port)
 }
 
-/** The rate at which a pool is served. Each answer starts the next client, which keeps a gateway busy without overloading it. */
+/**
+ * The rate at which a pool is served. Each answer starts the next client, which keeps a gateway
+ * busy without overloading it.
+ */
 async function rateOfPool(join: Join, size: number, ms: number): Promise<number> {
   const begun = performance.now()
   let served = 0
@@ -163,13 +177,17 @@ async function rateOfPool(join: Join, size: number, ms: number): Promise<number>
       }
     } while (performance.now() - begun < ms)
   }
-  // The time runs until the last answer, because answers come in batches. A client whose packet was lost never ends.
+  // The time runs until the last answer, because answers come in batches. A client whose packet was
+  // lost never ends.
   const all = Promise.all(Array.from({ length: size }, keepJoining))
   await Promise.race([all, setTimeout(ms + PROMPT_MS, undefined, { ref: false })])
   return figure((1_000 * served) / (lastServedAt - begun))
 }
 
-/** Resolves RECOVERY_MS after the load. `prompt` includes the onset, and leaves out what is served after the end. */
+/**
+ * Resolves RECOVERY_MS after the load. `prompt` includes the onset, and leaves out what is served
+ * after the end.
+ */
 async function overload(join: Join, rate: number, ms: number) {
   const counts = { sent: 0, prompt: 0, served: 0, refused: 0 }
   let slowestMs = 0

@@ -1,5 +1,5 @@
-// How long a message of `halley serve topics` takes from publisher to subscriber in a simulated network. As in the paper on Scribe, the mean is
-// compared with that of direct messages.
+// How long a message of `halley serve topics` takes from publisher to subscriber in a simulated
+// network. As in the paper on Scribe, the mean is compared with that of direct messages.
 import { createTestNetwork } from 'halley-dht/testing'
 import { Topics } from '../../../packages/applications/servers/src/topics/topics.ts'
 import { figure, mean } from '../figures.ts'

@@ -1,6 +1,8 @@
-// What a request costs if its key is far from the node that asks, as nearly every key is in a large network.
+// What a request costs if its key is far from the node that asks, as nearly every key is in a large
+// network.
 //
-// Each network runs in a process of its own (joins/swarm.ts), so the CPU time is that of all its nodes.
+// Each network runs in a process of its own (joins/swarm.ts), so the CPU time is that of all its
+// nodes.
 import { figure, meaningOfSpread, showRounds, sum, table } from '../figures.ts'
 import type { Swarm } from '../joins/swarm.ts'
 import { type Child, startSwarm } from './joins.ts'

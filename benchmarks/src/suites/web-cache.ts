@@ -1,4 +1,5 @@
-// Compares `halley serve web-cache` with nginx as a caching proxy: requests a second for a page that is cached, and for one that may not be.
+// Compares `halley serve web-cache` with nginx as a caching proxy: requests a second for a page
+// that is cached, and for one that may not be.
 
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -14,7 +15,10 @@ const PAGE_BYTES = 10_000
 const CLIENTS = 64
 const PATHS = { hits: '/page', uncacheable: '/private/page' }
 
-/** Requests a second. nginx runs with its defaults, and `tuned` to keep its connections to the site open. */
+/**
+ * Requests a second. nginx runs with its defaults, and `tuned` to keep its connections to the site
+ * open.
+ */
 type Rates = Medians<'halley' | 'nginx' | 'tuned'>
 
 export type WebCacheResult = Readonly<Record<keyof typeof PATHS, Rates>>

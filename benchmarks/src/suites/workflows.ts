@@ -1,4 +1,5 @@
-// Measures the steps of workflows beside Temporal, and whether a step gets more expensive as its run gets longer.
+// Measures the steps of workflows beside Temporal, and whether a step gets more expensive as its
+// run gets longer.
 import { Program } from '../../../test/support/program.ts'
 import { meaningOfSpread, tableOfRecords } from '../figures.ts'
 import { runIsolated } from '../isolated.ts'

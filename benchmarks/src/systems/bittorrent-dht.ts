@@ -1,5 +1,6 @@
-// Benchmark adapter for bittorrent-dht, using the signed mutable items of BEP 44. The nodes nearest to the hash of the public key keep them
-// in memory. By default a node keeps a thousand items; these nodes keep all items of a run.
+// Benchmark adapter for bittorrent-dht, using the signed mutable items of BEP 44. The nodes nearest
+// to the hash of the public key keep them in memory. By default a node keeps a thousand items;
+// these nodes keep all items of a run.
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { promisify } from 'node:util'

@@ -1,4 +1,5 @@
-// Type declarations for the benchmarked packages that come without any, as far as the adapters use them.
+// Type declarations for the benchmarked packages that come without any, as far as the adapters use
+// them.
 
 declare module 'hyperdht' {
   export interface KeyPair {

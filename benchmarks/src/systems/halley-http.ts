@@ -1,5 +1,5 @@
-// Benchmark adapter for Halley as a server: `halley start`, with a client in another process that uses the HTTP gateway. Values are
-// strings, because the gateway takes JSON.
+// Benchmark adapter for Halley as a server: `halley start`, with a client in another process that
+// uses the HTTP gateway. Values are strings, because the gateway takes JSON.
 import { LAUNCHER, Program } from '../../../test/support/program.ts'
 import { httpClient } from './program.ts'
 import { withReadBeforeWrite } from './read-before-write.ts'

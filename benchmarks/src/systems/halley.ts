@@ -1,5 +1,5 @@
-// Benchmark adapter for Halley as a library: requests are made in the process of one of the nodes. The nodes can run another checkout's
-// code.
+// Benchmark adapter for Halley as a library: requests are made in the process of one of the nodes.
+// The nodes can run another checkout's code.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

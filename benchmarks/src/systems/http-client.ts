@@ -1,4 +1,5 @@
-// A client for a node's gateway that only gets, in a process of its own. It has one connection for each request in flight.
+// A client for a node's gateway that only gets, in a process of its own. It has one connection for
+// each request in flight.
 import { type HttpConnection, openHttp } from './http-connection.ts'
 import { absent, type Start } from './system.ts'
 

@@ -1,5 +1,5 @@
-// One HTTP connection for a load generator. It parses responses by hand, because Node's own client uses more CPU per request than the node
-// does, and would dominate the measurement.
+// One HTTP connection for a load generator. It parses responses by hand, because Node's own client
+// uses more CPU per request than the node does, and would dominate the measurement.
 import { once } from 'node:events'
 import { connect } from 'node:net'
 
@@ -53,7 +53,10 @@ export async function openHttp(url: string): Promise<HttpConnection> {
   }
 }
 
-/** A chunked body, as etcd sends it for large values, is returned with the marks of its chunks. @param body where the body begins */
+/**
+ * A chunked body, as etcd sends it for large values, is returned with the marks of its chunks.
+ * @param body where the body begins
+ */
 function isComplete(text: string, body: number): boolean {
   const length = /content-length: (\d+)/i.exec(text)?.[1]
   if (length !== undefined) return text.length >= body + Number(length)

@@ -1,5 +1,5 @@
-// Benchmark adapter for hyperdht, using signed mutable values. They live in memory, at the nodes nearest to the public key's hash. The
-// network's own first node is the bootstrap node.
+// Benchmark adapter for hyperdht, using signed mutable values. They live in memory, at the nodes
+// nearest to the public key's hash. The network's own first node is the bootstrap node.
 import HyperDht from 'hyperdht'
 import { createPairs, createSequence } from './signer.ts'
 import { absent, type StartInMemory } from './system.ts'

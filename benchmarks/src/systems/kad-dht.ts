@@ -1,4 +1,5 @@
-// Benchmark adapter for js-libp2p's kad-dht, using its own put and get. Records live in memory, at up to 20 nodes, without versions.
+// Benchmark adapter for js-libp2p's kad-dht, using its own put and get. Records live in memory, at
+// up to 20 nodes, without versions.
 import { noise } from '@chainsafe/libp2p-noise'
 import { identify } from '@libp2p/identify'
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht'

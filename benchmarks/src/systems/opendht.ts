@@ -1,5 +1,5 @@
-// Benchmark adapter for OpenDHT: `dhtnode`, with a client in another process that uses its REST proxy. A put adds a value to the key. A get
-// ends when all nodes near the key have answered.
+// Benchmark adapter for OpenDHT: `dhtnode`, with a client in another process that uses its REST
+// proxy. A put adds a value to the key. A get ends when all nodes near the key have answered.
 import { createHash } from 'node:crypto'
 import { freePorts, Program } from '../../../test/support/program.ts'
 import { eventually } from '../../../test/support/wait.ts'
@@ -10,7 +10,8 @@ import { absent, type Start } from './system.ts'
 const NETWORK = '7707'
 
 export const start: Start = async ({ bootstrap }) => {
-  // One number for UDP and the proxy's TCP. It lies below the ephemeral ports, which the UDP sockets of other DHTs may hold.
+  // One number for UDP and the proxy's TCP. It lies below the ephemeral ports, which the UDP
+  // sockets of other DHTs may hold.
   const port = String(await freePorts(1))
   const joins = bootstrap.flatMap((address) => ['-b', `127.0.0.1:${address}`])
   const words = [

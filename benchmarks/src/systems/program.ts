@@ -1,4 +1,5 @@
-// Helpers for the benchmarked systems that run as separate programs: their installation, and an HTTP client for them.
+// Helpers for the benchmarked systems that run as separate programs: their installation, and an
+// HTTP client for them.
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -10,7 +11,10 @@ export function isInstalled(program: string): boolean {
   return spawnSync(program, ['--help'], { stdio: 'ignore', timeout: 5_000 }).error === undefined
 }
 
-/** Installs packages that are no dependencies of Halley. Needs the npm registry, unless they are in the folder already. */
+/**
+ * Installs packages that are no dependencies of Halley. Needs the npm registry, unless they are in
+ * the folder already.
+ */
 export async function installPackages(
   folder: string,
   ...packages: readonly string[]

@@ -1,8 +1,10 @@
-// A benchmark client that keeps each key's context (the versions that it has seen), as an application should. A put with the context
-// replaces those versions, and stands beside any others as a sibling: it is Dynamo's put.
+// A benchmark client that keeps each key's context (the versions that it has seen), as an
+// application should. A put with the context replaces those versions, and stands beside any others
+// as a sibling: it is Dynamo's put.
 //
-// After puts of one key that overlapped, and after a failed put, the client does not know all siblings. It then gets the key before the
-// next put. It does the same when a put is refused because the object has too many siblings.
+// After puts of one key that overlapped, and after a failed put, the client does not know all
+// siblings. It then gets the key before the next put. It does the same when a put is refused
+// because the object has too many siblings.
 
 export interface Store<What, Found> {
   /** @returns the context after the put */
@@ -29,7 +31,9 @@ interface Known {
 export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Client<What, Found> {
   const keys = new Map<string, Known>()
 
-  /** The context of all siblings, or undefined if there is no object, as after a put that failed. */
+  /**
+   * The context of all siblings, or undefined if there is no object, as after a put that failed.
+   */
   const current = async (key: string): Promise<string | undefined> => {
     try {
       return (await store.get(key)).context

@@ -1,5 +1,5 @@
-// Benchmark adapter for Redis: one server, and a client in another process with one connection. The append-only file is synced before a put
-// is acknowledged.
+// Benchmark adapter for Redis: one server, and a client in another process with one connection. The
+// append-only file is synced before a put is acknowledged.
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -66,7 +66,10 @@ async function connectRedis(port: number) {
   }
 }
 
-/** The length of the reply that the bytes begin with, or undefined if it is not complete. Replies are a line, or a line and a text. */
+/**
+ * The length of the reply that the bytes begin with, or undefined if it is not complete. Replies
+ * are a line, or a line and a text.
+ */
 function replyLength(bytes: Buffer): number | undefined {
   const end = bytes.indexOf('\r\n') + 2
   if (end < 2) return undefined

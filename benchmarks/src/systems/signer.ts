@@ -1,5 +1,6 @@
-// Signatures for systems whose mutable values are addressed by a public key. The hash of a benchmark's key is the seed of its key pair.
-// Sequence numbers grow from put to put, also between processes.
+// Signatures for systems whose mutable values are addressed by a public key. The hash of a
+// benchmark's key is the seed of its key pair. Sequence numbers grow from put to put, also between
+// processes.
 import { createHash } from 'node:crypto'
 import sodium from 'sodium-universal'
 
@@ -34,7 +35,10 @@ export function verify(signature: Buffer, message: Buffer, publicKey: Buffer): b
   return sodium.crypto_sign_verify_detached(signature, message, publicKey)
 }
 
-/** Makes sequence numbers from the clock. They stay ahead of it only if there are more than a thousand puts in a millisecond. */
+/**
+ * Makes sequence numbers from the clock. They stay ahead of it only if there are more than a
+ * thousand puts in a millisecond.
+ */
 export function createSequence(): () => number {
   let last = 0
   return () => {

@@ -1,4 +1,5 @@
-// Benchmark adapter for the client library, which talks to a gateway over a WebSocket, in a process of its own.
+// Benchmark adapter for the client library, which talks to a gateway over a WebSocket, in a process
+// of its own.
 import { importPackage } from '../checkout.ts'
 import { absent, type Start } from './system.ts'
 

@@ -1,5 +1,6 @@
-// The interface of all stores that are measured. Each node of a system runs in a process of its own, and so does the client that asks it. A
-// system that is a program runs as a child of the client's process.
+// The interface of all stores that are measured. Each node of a system runs in a process of its
+// own, and so does the client that asks it. A system that is a program runs as a child of the
+// client's process.
 
 export interface StartOptions {
   readonly bootstrap: readonly string[]
@@ -19,7 +20,10 @@ export interface System {
   /** Process ids of programs that do the node's work. */
   readonly pids?: readonly number[]
   put(key: string, value: Uint8Array): Promise<void>
-  /** Resolves to the bytes that were put, or to the reply of an active object. Rejects if nothing is found. */
+  /**
+   * Resolves to the bytes that were put, or to the reply of an active object. Rejects if nothing is
+   * found.
+   */
   get(key: string): Promise<unknown>
   /** Puts an active object, if the system has them. */
   putActive?(key: string, code: string): Promise<void>

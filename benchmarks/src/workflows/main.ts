@@ -1,5 +1,6 @@
-// The program behind the suites `workflows` and `sleeping`. It runs in a network namespace with loopback only, and prints its results as JSON. Its
-// arguments are `--short`, and `sleeping` for that suite.
+// The program behind the suites `workflows` and `sleeping`. It runs in a network namespace with
+// loopback only, and prints its results as JSON. Its arguments are `--short`, and `sleeping` for
+// that suite.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'

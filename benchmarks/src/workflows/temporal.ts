@@ -1,5 +1,5 @@
-// Temporal as a contender: its development server with default flags, which keeps its data in memory, and one worker of its TypeScript SDK.
-// A step is an activity that makes the request.
+// Temporal as a contender: its development server with default flags, which keeps its data in
+// memory, and one worker of its TypeScript SDK. A step is an activity that makes the request.
 import { writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
-// The site's settings. The navigation comes from the manual's index, so that there is one list of pages.
+// The site's settings. The navigation comes from the manual's index, so that there is one list of
+// pages.
 import { readFileSync } from 'node:fs'
 import { defineConfig } from 'vitepress'
 
@@ -46,7 +47,8 @@ export default defineConfig({
           .replace(/[^\p{L}\p{N}_ -]/gu, '')
           .replaceAll(' ', '-')
     },
-    // Braces are text here: `/v1/objects/{key}` sets no attribute, and `{{` begins no expression of Vue.
+    // Braces are text here: `/v1/objects/{key}` sets no attribute, and `{{` begins no expression of
+    // Vue.
     attrs: { disable: true },
     config(markdown) {
       const { code_inline: code } = markdown.renderer.rules

@@ -1,12 +1,14 @@
-// Stores the interpreter heaps that objects keep between their events for `comet.cached` (kept-heap.ts). It runs in the caller's thread. Above a total
-// size, which includes the heaps of events that wait for a worker, the least recently used heaps are evicted. An evicted heap is freed at once, without
-// waiting for the garbage collector.
+// Stores the interpreter heaps that objects keep between their events for `comet.cached`
+// (kept-heap.ts). It runs in the caller's thread. Above a total size, which includes the heaps of
+// events that wait for a worker, the least recently used heaps are evicted. An evicted heap is
+// freed at once, without waiting for the garbage collector.
 //
-// The sandbox does not know which events are committed. So each successful event gives its heap a new stamp, and the caller names the
-// stamp that belongs to the state on which the next event runs:
+// The sandbox does not know which events are committed. So each successful event gives its heap a
+// new stamp, and the caller names the stamp that belongs to the state on which the next event runs:
 //
 //   the latest stamp      the heap is used
-//   the one before it     the last event was discarded: its changes are undone, and the heap is used
+//   the one before it     the last event was discarded: its changes are undone, and the heap is
+//                         used
 //   any other, or none    the event begins with a fresh heap, and loads its cache again
 import type { BatchParts } from '../batch.ts'
 import type { Batch } from '../contract.ts'
@@ -43,12 +45,16 @@ export class Caches {
     return this.#bytes + this.#lent
   }
 
-  /** Wraps a batch so that it runs on the object's kept heap. Only its first event runs, because the caller must commit or discard each in turn. */
+  /**
+   * Wraps a batch so that it runs on the object's kept heap. Only its first event runs, because the
+   * caller must commit or discard each in turn.
+   */
   prepare(batch: Batch, parts: BatchParts): [Batch, BatchParts] {
     const { name, stamp: wanted } = batch.cache!
     let cacheStamp: number | undefined
     const run: Executor['run'] = (request, fairness, answer, workerId) => {
-      // A job for a certain worker resumes or drops a handler that is suspended there, so it needs no kept heap.
+      // A job for a certain worker resumes or drops a handler that is suspended there, so it needs
+      // no kept heap.
       if (workerId !== undefined) return parts.executor.run(request, fairness, answer, workerId)
       const entry = this.#take(name, request.hash, wanted)
       const cache = { heap: entry?.heap, stamp: ++lastStamp, maxBytes: request.limits.memoryBytes }
@@ -61,7 +67,8 @@ export class Caches {
           ? { hash: request.hash, heap: cache.heap }
           : changed(request.hash, entry, reply)
         if (after !== undefined) this.#keep(name, after, entry === undefined)
-        // A handler that awaits a host call cannot use a kept heap. The machine says so with CHAIN_LOST, and the event runs again without one.
+        // A handler that awaits a host call cannot use a kept heap. The machine says so with
+        // CHAIN_LOST, and the event runs again without one.
         if (!reply.ok && reply.error.code === 'CHAIN_LOST')
           return parts.executor.run(request, fairness, answer)
         cacheStamp = after?.heap.stamp
@@ -102,8 +109,9 @@ export class Caches {
 
   #keep(name: string, entry: Entry, isNew: boolean): void {
     this.#drop(name)
-    // More objects are busy than fit, so the new heap is not kept. Otherwise each new heap would evict one that is needed again in a moment. No object
-    // would ever find its heap, and a workflow's replay that takes several events would never end.
+    // More objects are busy than fit, so the new heap is not kept. Otherwise each new heap would
+    // evict one that is needed again in a moment. No object would ever find its heap, and a
+    // workflow's replay that takes several events would never end.
     if (isNew && this.#lent > this.#max / 2) return freeBuffer(entry.heap)
     // A very large heap does without its undo record, so that it does not evict itself.
     const kept = bytesOf(entry) > this.#max ? { hash: entry.hash, heap: entry.heap } : entry
@@ -127,7 +135,10 @@ export class Caches {
   }
 }
 
-/** The heap that an event has made or changed, if there is one. @param entry what the event began with */
+/**
+ * The heap that an event has made or changed, if there is one.
+ * @param entry what the event began with
+ */
 function changed(
   hash: string,
   entry: Entry | undefined,

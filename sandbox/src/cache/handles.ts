@@ -1,6 +1,7 @@
-// Tracks the references and memory blocks that the host acquires in the interpreter's heap during an event, so that they can be released. Only heaps that
-// are kept for `comet.cached` need this (keeper.ts): each event would leave its state and its result behind in them. Any other heap is restored from a
-// snapshot before the next event.
+// Tracks the references and memory blocks that the host acquires in the interpreter's heap during
+// an event, so that they can be released. Only heaps that are kept for `comet.cached` need this
+// (keeper.ts): each event would leave its state and its result behind in them. Any other heap is
+// restored from a snapshot before the next event.
 import type { Instance } from '../machine/instance.ts'
 import type { Interpreter, Pointer } from '../machine/interpreter.ts'
 import type { ExportName } from '../wasm/layout.ts'

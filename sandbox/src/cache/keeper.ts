@@ -1,13 +1,16 @@
-// Copies the heap that an object keeps for `comet.cached` (kept-heap.ts) into the interpreter's memory before an event, and the changes back.
+// Copies the heap that an object keeps for `comet.cached` (kept-heap.ts) into the interpreter's
+// memory before an event, and the changes back.
 //
 //   buffer ──all of it, unless the machine still has it──► memory ──► the event ──► it has used its cache: written blocks ──► buffer
 //                                                                           ├─────► it has not: buffer ──► written blocks
 //                                                                           └─────► it has failed: the buffer stays as it is
 //
-// So the cost of an event depends on what it writes, and not on the size of the cache, as long as the same object runs again.
+// So the cost of an event depends on what it writes, and not on the size of the cache, as long as
+// the same object runs again.
 //
-// A program's `image` is its fresh heap. A `stamp` names the content of a kept heap, and `top` is the address at which it ends. MARGIN more bytes are
-// copied, for the allocator's header of the free space. `collected` is the number of allocated bytes after the last garbage collection.
+// A program's `image` is its fresh heap. A `stamp` names the content of a kept heap, and `top` is
+// the address at which it ends. MARGIN more bytes are copied, for the allocator's header of the
+// free space. `collected` is the number of allocated bytes after the last garbage collection.
 import { CACHES } from '../limits.ts'
 import { disarm, formatNumber } from '../machine/exhaustion.ts'
 import { type Images, MARGIN } from '../machine/image.ts'
@@ -29,7 +32,10 @@ export class Keeper {
   readonly #interpreter: Interpreter
   readonly #images: Images
   readonly #handles: Handles
-  /** The kept heap that is still in the interpreter's memory, provided that no snapshot (../machine/image.ts) has been restored since. */
+  /**
+   * The kept heap that is still in the interpreter's memory, provided that no snapshot
+   * (../machine/image.ts) has been restored since.
+   */
   #held: { readonly stamp: number; readonly restores: number } | undefined
 
   constructor(interpreter: Interpreter, images: Images) {
@@ -38,7 +44,10 @@ export class Keeper {
     this.#handles = new Handles(interpreter)
   }
 
-  /** Puts the object's heap, or a fresh one, into the memory. Returns the bytes that the allocator holds. */
+  /**
+   * Puts the object's heap, or a fresh one, into the memory. Returns the bytes that the allocator
+   * holds.
+   */
   begin({ image }: Program, { heap }: CacheRequest): number {
     const images = this.#images
     const isHeld =
@@ -48,10 +57,12 @@ export class Keeper {
     this.#held = undefined
     if (heap === undefined) images.restore(image)
     else {
-      // No image is restored: `abandon` only sets the interpreter's globals for a heap of this extent.
+      // No image is restored: `abandon` only sets the interpreter's globals for a heap of this
+      // extent.
       images.abandon(heap)
       if (!isHeld) {
-        // `takeWritten` returns the ranges that were written since its last call, and forgets them. Here they are only to be forgotten.
+        // `takeWritten` returns the ranges that were written since its last call, and forgets them.
+        // Here they are only to be forgotten.
         images.takeWritten(heap.top)
         this.#copy(this.#whole(heap.top), heap.buffer, 'in')
       }
@@ -61,8 +72,8 @@ export class Keeper {
   }
 
   /**
-   * After a successful event. Returns what became of the heap, and an error if it has grown too large. Without `cache` the heap stays as it was, and
-   * `cache: {}` drops it.
+   * After a successful event. Returns what became of the heap, and an error if it has grown too
+   * large. Without `cache` the heap stays as it was, and `cache: {}` drops it.
    */
   end(
     program: Program,
@@ -81,7 +92,8 @@ export class Keeper {
     const isEmpty = !ask(interpreter, 'endEvent')
     if (isEmpty || meters.heapTop.value > CACHES.highestAddress) return { cache: {} }
     this.#handles.releaseAll()
-    // The calls that the bundler inserts into some workflows (marks) take memory, which the author should not pay for.
+    // The calls that the bundler inserts into some workflows (marks) take memory, which the author
+    // should not pay for.
     const maxBytes = program.hasMarks ? MARKED.memory * usual : usual
     const held = () => meters.memory.value - program.image.memory
     let collected = heap?.collected ?? meters.memory.value
@@ -107,18 +119,25 @@ export class Keeper {
     this.#held = { stamp, restores: this.#images.restores }
   }
 
-  /** Runs the cycle collector, and returns the bytes still allocated. Events would never run it: each begins with a threshold above the heap's size. */
+  /**
+   * Runs the cycle collector, and returns the bytes still allocated. Events would never run it:
+   * each begins with a threshold above the heap's size.
+   */
   #collect(): number {
     const interpreter = this.#interpreter
     const { instance, bootstrap, undefinedValue, collectAt } = interpreter
-    // With a threshold of 0, the next object that is allocated starts a collection. `wrap` allocates one.
+    // With a threshold of 0, the next object that is allocated starts a collection. `wrap`
+    // allocates one.
     instance.setWord(collectAt, 0)
     call(interpreter, bootstrap.wrap, [undefinedValue])
     this.#handles.releaseAll()
     return instance.meters.memory.value
   }
 
-  /** Finds where the heap ends now, by allocating a block that fits into no gap. The meter knows only the highest address so far. */
+  /**
+   * Finds where the heap ends now, by allocating a block that fits into no gap. The meter knows
+   * only the highest address so far.
+   */
   #findTop(): number {
     const { native } = this.#interpreter.instance
     const top = native.malloc(CACHES.highestAddress + 2 ** 24)
@@ -134,7 +153,10 @@ export class Keeper {
     return buffer
   }
 
-  /** The address ranges of the static data and of the heap, as pairs of start and end. The stack between them is left out. */
+  /**
+   * The address ranges of the static data and of the heap, as pairs of start and end. The stack
+   * between them is left out.
+   */
   #whole(top: number): number[] {
     const { dataEnd, resting } = this.#images
     return [0, dataEnd, resting, top + MARGIN]
@@ -159,8 +181,8 @@ export class Keeper {
   }
 
   /**
-   * Copies the words that differ, and returns what they were. Most written blocks are unchanged in the end, because reading an object
-   * raises and lowers its reference count.
+   * Copies the words that differ, and returns what they were. Most written blocks are unchanged in
+   * the end, because reading an object raises and lowers its reference count.
    */
   #update(runs: readonly number[], buffer: ArrayBufferLike): Overwritten {
     const [memory, kept] = [wordsOf(this.#interpreter.instance.memory.buffer), wordsOf(buffer)]
@@ -181,7 +203,8 @@ export class Keeper {
   }
 }
 
-// The error names no `limit`, because a run with a larger allowance (../pool/lanes.ts) would fail as well.
+// The error names no `limit`, because a run with a larger allowance (../pool/lanes.ts) would fail
+// as well.
 function tooLarge(used: number, allowed: number): InvocationError {
   const message = `the cache has grown to ${formatNumber(used)} of ${formatNumber(allowed)} bytes, and was dropped; remove old entries from what comet.cached holds`
   return { code: 'MEMORY_EXCEEDED', message, used, allowed }

@@ -1,5 +1,6 @@
-// The heap that an object keeps between its events, for `comet.cached`. It is a copy of the interpreter's memory in a buffer, which moves to
-// the worker that runs the next event, and back with the reply. The caller's thread alone decides which heaps to keep (caches.ts).
+// The heap that an object keeps between its events, for `comet.cached`. It is a copy of the
+// interpreter's memory in a buffer, which moves to the worker that runs the next event, and back
+// with the reply. The caller's thread alone decides which heaps to keep (caches.ts).
 //
 //   the interpreter   | static data | stack …          | heap             | free …
 //   the buffer        | static data | heap             | room to grow
@@ -20,8 +21,9 @@ export type Overwritten = Int32Array
 
 export interface CacheRequest {
   /**
-   * Undefined: the event begins with a fresh heap. The run takes the heap out of the request, and puts it back if it leaves it as it was.
-   * So a request that is run again never has a heap that was changed, or was lost with its worker.
+   * Undefined: the event begins with a fresh heap. The run takes the heap out of the request, and
+   * puts it back if it leaves it as it was. So a request that is run again never has a heap that
+   * was changed, or was lost with its worker.
    */
   heap: KeptHeap | undefined
   /** The stamp for the heap that the event leaves. */
@@ -30,7 +32,10 @@ export interface CacheRequest {
   readonly maxBytes: number
 }
 
-/** Absent from a reply if the event has left the heap as it was. Without `heap`, there is none any more. */
+/**
+ * Absent from a reply if the event has left the heap as it was. Without `heap`, there is none any
+ * more.
+ */
 export interface CacheReply {
   readonly heap?: KeptHeap
   readonly overwritten?: Overwritten
@@ -45,12 +50,18 @@ export function wordsOf(buffer: ArrayBufferLike): Int32Array {
   return new Int32Array(buffer, 0, buffer.byteLength >>> 2)
 }
 
-/** A resizable buffer gets pages of its own, so its unused room takes no memory, and `freeBuffer` returns them to the operating system. */
+/**
+ * A resizable buffer gets pages of its own, so its unused room takes no memory, and `freeBuffer`
+ * returns them to the operating system.
+ */
 export function createBuffer(bytes: number): ArrayBuffer {
   return new ArrayBuffer(bytes, { maxByteLength: bytes })
 }
 
-/** Frees the memory at once. A busy node would drop hundreds of heaps before the garbage collector freed any. */
+/**
+ * Frees the memory at once. A busy node would drop hundreds of heaps before the garbage collector
+ * freed any.
+ */
 export function freeBuffer({ buffer }: KeptHeap): void {
   buffer.transferToFixedLength(0)
 }

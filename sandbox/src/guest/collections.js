@@ -1,10 +1,16 @@
-// Builds the maps and sets of a message from the host, which the interpreter has decoded as arrays. A plan says where they are (../values/collections.ts).
-// Like the bootstrap, this script loads before the object's code, and saves the built-ins that it needs, so that code cannot replace them.
+// Builds the maps and sets of a message from the host, which the interpreter has decoded as arrays.
+// A plan says where they are (../values/collections.ts). Like the bootstrap, this script loads
+// before the object's code, and saves the built-ins that it needs, so that code cannot replace
+// them.
 //
-// It returns the function that builds them, and the prototypes of the built-in objects that are values.
+// It returns the function that builds them, and the prototypes of the built-in objects that are
+// values.
 
 /** @typedef {Record<string | number, unknown>} Container an object or an array */
-/** @typedef {unknown[]} Plan three items for each part: its key, 'Map', 'Set' or null, and the plan for its own parts or null */
+/**
+ * @typedef {unknown[]} Plan three items for each part: its key, 'Map', 'Set' or null, and the plan
+ *   for its own parts or null
+ */
 
 const [NativeMap, NativeSet] = [Map, Set]
 const { call } = Function.prototype

@@ -1,4 +1,5 @@
-// Reads the guest code of this folder, which runs inside the interpreter, as text. The console's build replaces this file by one that contains the texts.
+// Reads the guest code of this folder, which runs inside the interpreter, as text. The console's
+// build replaces this file by one that contains the texts.
 import { readFileSync } from 'node:fs'
 
 const FOLDER = new URL('./', import.meta.url)

@@ -1,5 +1,6 @@
-// The globals that guest code finds in the interpreter, besides those of the language. Authors see a narrower `comet`, with comments
-// (packages/ordered/aso/src/comet.ts). Here its parameters are unknown, because any code may call it.
+// The globals that guest code finds in the interpreter, besides those of the language. Authors see
+// a narrower `comet`, with comments (packages/ordered/aso/src/comet.ts). Here its parameters are
+// unknown, because any code may call it.
 
 declare var comet: Comet
 declare var local: unknown
@@ -85,7 +86,10 @@ interface Message {
   args: unknown[]
 }
 
-/** What the compiler knows of a method or a workflow. `check` returns the index of the first argument with a wrong type, if any. */
+/**
+ * What the compiler knows of a method or a workflow. `check` returns the index of the first
+ * argument with a wrong type, if any.
+ */
 type Signature = [
   parameters: string[],
   fewest: number,
@@ -93,7 +97,10 @@ type Signature = [
   check?: (args: unknown[]) => number | undefined
 ]
 
-/** Makes a request a step of the workflow. `take` gets each part of the response, until one lacks `more`, or until `abort` is called. */
+/**
+ * Makes a request a step of the workflow. `take` gets each part of the response, until one lacks
+ * `more`, or until `abort` is called.
+ */
 type PerformRequest = (request: HttpRequest, take: (part: HttpResponsePart) => void) => () => void
 
 /** `RequestOptions`, in packages/dht/model/src/http.ts. */
@@ -123,11 +130,15 @@ interface Error {
 }
 
 interface SymbolConstructor {
-  /** TypeScript cannot tell registered symbols apart. So in types, `Symbol.for('halley.room')` is the key `'@halley.room'`. */
+  /**
+   * TypeScript cannot tell registered symbols apart. So in types, `Symbol.for('halley.room')` is
+   * the key `'@halley.room'`.
+   */
   for<Key extends `halley.${string}`>(key: Key): `@${Key}`
 }
 
-// Code may add properties to Object.prototype, so descriptors and the handlers of proxies must not inherit from it.
+// Code may add properties to Object.prototype, so descriptors and the handlers of proxies must not
+// inherit from it.
 interface PropertyDescriptor {
   __proto__?: null
 }

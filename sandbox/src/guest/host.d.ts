@@ -1,5 +1,6 @@
-// What the bootstrap gives to the scripts that define globals (`provide`, in bootstrap/globals.js). These scripts have no more rights than
-// the object's own code, and need not guard against replaced built-ins.
+// What the bootstrap gives to the scripts that define globals (`provide`, in bootstrap/globals.js).
+// These scripts have no more rights than the object's own code, and need not guard against replaced
+// built-ins.
 
 /** Adds a line to the event's log. */
 export function log(line: string): void
@@ -7,7 +8,10 @@ export function log(line: string): void
 /** Runs the task, and discards what it logs. */
 export function quietly<Result>(task: () => Result): Result
 
-/** Unguessable bytes. @param what names the caller in the error of an event that must be deterministic */
+/**
+ * Unguessable bytes.
+ * @param what names the caller in the error of an event that must be deterministic
+ */
 export function random(what: string, length: number): Uint8Array
 
 /** The revision of the rules that the code runs under (packages/dht/model/src/rules.ts). */
@@ -38,7 +42,10 @@ export const followsDom: true | undefined
 export const events: {
   /** Gets the errors of listeners, which are then not thrown. */
   report?: (thrown: unknown) => void
-  /** Aborts the signal. `notice` is called with each listener that runs, and without one when code reads the abort, also from a signal that follows this one. */
+  /**
+   * Aborts the signal. `notice` is called with each listener that runs, and without one when code
+   * reads the abort, also from a signal that follows this one.
+   */
   abort(signal: AbortSignal, reason: unknown, notice?: (listener?: object) => void): void
 }
 
@@ -53,10 +60,15 @@ export function share(
   }>
 ): void
 
-/** Calls `listener` with the module's default export once the module has run, before the host takes that object apart. */
+/**
+ * Calls `listener` with the module's default export once the module has run, before the host takes
+ * that object apart.
+ */
 export function onLoaded(listener: (object: Fields | undefined) => void): void
 
-/** Tells the host something at the end of the event, like an action, but without counting as one. */
+/**
+ * Tells the host something at the end of the event, like an action, but without counting as one.
+ */
 export function report(action: { type: string; [field: string]: unknown }): void
 
 /** Has `around` run each copying of data that a handler sends or answers. */
@@ -76,10 +88,16 @@ export interface FieldDeclaration {
 /** Gives `comet` these methods. */
 export function provideReads(methods: Reads): void
 
-/** Asks the node for the result of a method of the instance with this key, or of a query function of the class with this name. */
+/**
+ * Asks the node for the result of a method of the instance with this key, or of a query function of
+ * the class with this name.
+ */
 export function read(type: keyof Reads, key: string, call: object): Promise<unknown>
 
-/** Compares two strings quickly, with the collator of this key. Returns undefined if the caller has to ask `host` instead. */
+/**
+ * Compares two strings quickly, with the collator of this key. Returns undefined if the caller has
+ * to ask `host` instead.
+ */
 export function collate(key: string, a: unknown, b: unknown): number | undefined
 
 /** Throws where `Intl` is forbidden. */
@@ -94,7 +112,9 @@ export function isLoading(): boolean
 /** The bytes before the end, the limit or the first error (../web/byte-text.ts). */
 export type Decoded = [bytes: Uint8Array, read: number, error: string | null]
 
-/** Runs one of the host's operations (../web/operations.ts). Null means that the input is invalid. */
+/**
+ * Runs one of the host's operations (../web/operations.ts). Null means that the input is invalid.
+ */
 export function host(name: 'random', length: number, draw: number): Uint8Array
 export function host(name: 'atob' | 'btoa' | 'encoding', text: string): string | null
 export function host(
@@ -155,7 +175,10 @@ export function host<Value>(
   boxed: { value: Value },
   isCopied: boolean
 ): Measured<Value>
-/** Runs a turn: the workflow's function, with the time and the seed of one journal entry. Returns the steps left for further entries, or where it paused. */
+/**
+ * Runs a turn: the workflow's function, with the time and the seed of one journal entry. Returns
+ * the steps left for further entries, or where it paused.
+ */
 export function host(
   name: 'continue',
   seed: string,
@@ -165,7 +188,10 @@ export function host(
 ): number | Pause | null
 /** Whether the code that is running is cleanup. With an argument, it also changes that. */
 export function host(name: 'cleanup', isCleanup?: boolean): boolean
-/** Gives the journal's next entry the whole of the limits. False if it has to wait for another event. */
+/**
+ * Gives the journal's next entry the whole of the limits. False if it has to wait for another
+ * event.
+ */
 export function host(name: 'begin', isReplay: boolean): boolean
 export function host(name: 'rejections'): string[]
 export function host(name: 'duration', text: string): number | { message: string }

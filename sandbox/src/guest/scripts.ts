@@ -1,5 +1,5 @@
-// Builds the scripts that run inside the interpreter. Each script is a module of this folder, linked with its imports into the source of one function
-// (packages/dht/model/src/link.ts).
+// Builds the scripts that run inside the interpreter. Each script is a module of this folder,
+// linked with its imports into the source of one function (packages/dht/model/src/link.ts).
 import { linkScript } from '@halley/model'
 import { readGuestFile } from './files.ts'
 

@@ -1,4 +1,5 @@
-// The lowered limits of an attempt: a trial run of a handler in the caller's own thread, which it must not block for long (../pool/attempts.ts).
+// The lowered limits of an attempt: a trial run of a handler in the caller's own thread, which it
+// must not block for long (../pool/attempts.ts).
 import { ATTEMPT, capped, DEPLOYED_ATTEMPT, INPUT, type Limits, type RunLimits } from '../limits.ts'
 import { attemptOverheads, type Overheads } from './meter.ts'
 
@@ -8,7 +9,8 @@ export class Bounds {
   readonly limits: AttemptLimits
   readonly frameBytes: number
   readonly overheads: Overheads
-  // Caches the results of `lower`, because callers usually pass the same limits each time. Lowered limits map to themselves.
+  // Caches the results of `lower`, because callers usually pass the same limits each time. Lowered
+  // limits map to themselves.
   readonly #lowered = new WeakMap<RunLimits, RunLimits>()
 
   constructor(
@@ -36,13 +38,19 @@ export const STRANGERS_BOUNDS = new Bounds(
   attemptOverheads(ATTEMPT.limits, INPUT.smallBytes)
 )
 
-/** For the buckets of topics: a signature on top, which takes 50,000 steps. An announcement would otherwise wait for a worker to start. */
+/**
+ * For the buckets of topics: a signature on top, which takes 50,000 steps. An announcement would
+ * otherwise wait for a worker to start.
+ */
 export const BUCKET_BOUNDS = new Bounds(
   { ...ATTEMPT, limits: { ...ATTEMPT.limits, steps: 100_000 } },
   STRANGERS_BOUNDS.overheads
 )
 
-/** Deployed code may have large inputs and modules. What these add to its steps could hold the thread for long, so they add nothing. */
+/**
+ * Deployed code may have large inputs and modules. What these add to its steps could hold the
+ * thread for long, so they add nothing.
+ */
 export const DEPLOYED_BOUNDS = new Bounds(DEPLOYED_ATTEMPT, {
   ...attemptOverheads(DEPLOYED_ATTEMPT.limits, DEPLOYED_ATTEMPT.limits.memoryBytes),
   extraSteps: 0

@@ -1,8 +1,9 @@
-// Holds the suspended handlers, called chains, of one interpreter instance (machine.ts). A handler is suspended while it awaits a host call
-// such as comet.get.
+// Holds the suspended handlers, called chains, of one interpreter instance (machine.ts). A handler
+// is suspended while it awaits a host call such as comet.get.
 //
-// A chain is stored as a heap snapshot. It therefore occupies no thread, and resumes from the same bytes whatever ran in between. Chains
-// are never evicted: if there is no room, the handler that is about to wait fails with BUSY.
+// A chain is stored as a heap snapshot. It therefore occupies no thread, and resumes from the same
+// bytes whatever ran in between. Chains are never evicted: if there is no room, the handler that is
+// about to wait fails with BUSY.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import type { HeapImage } from './image.ts'
 import type { Pointer } from './interpreter.ts'
@@ -19,7 +20,10 @@ export interface Running {
   /** The encoded object and the encoded event (frame.ts). */
   readonly object: Uint8Array
   readonly event: Uint8Array
-  /** The encoded network coordinates of the caller and of the node. The handler fetches them on demand. */
+  /**
+   * The encoded network coordinates of the caller and of the node. The handler fetches them on
+   * demand.
+   */
   readonly coordinates: Uint8Array
   /** Pointers to the handler's `this` and its return value. */
   readonly self: Pointer

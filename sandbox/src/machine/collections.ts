@@ -1,13 +1,18 @@
-// Takes values with maps or sets out of the interpreter's heap, and puts them in. QuickJS's own serialiser knows neither.
+// Takes values with maps or sets out of the interpreter's heap, and puts them in. QuickJS's own
+// serialiser knows neither.
 //
-//   out   the host reads the heap, and writes what that serialiser would, with two more tags (../values/format.ts)
-//   in    the interpreter reads them as arrays (../values/collections.ts), and ../guest/collections.js replaces these
+//   out   the host reads the heap, and writes what that serialiser would, with two more tags
+//         (../values/format.ts)
+//   in    the interpreter reads them as arrays (../values/collections.ts), and
+//         ../guest/collections.js replaces these
 //
 // Neither way runs any of the object's code.
 //
-// In the heap (heap.ts), a value takes 8 bytes: a number or a pointer, and then its type. `at` is the address of a value, and `object` that of an
-// object. The words `first`, `second` and `third` of an object depend on its class: a Date has its time at `first`, a dense array its elements at
-// `second` and their number at `third`, and a Uint8Array its view at `first` and its length at `third`. An array's first property is its `length`.
+// In the heap (heap.ts), a value takes 8 bytes: a number or a pointer, and then its type. `at` is
+// the address of a value, and `object` that of an object. The words `first`, `second` and `third`
+// of an object depend on its class: a Date has its time at `first`, a dense array its elements at
+// `second` and their number at `third`, and a Uint8Array its view at `first` and its length at
+// `third`. An array's first property is its `length`.
 import { FIXED_LENGTH, TAG } from '../values/format.ts'
 import { messageOf, Sink } from '../values/sink.ts'
 import { UNUSUAL, unlessUnusual, VALUE_DEPTH } from '../values/value.ts'
@@ -30,8 +35,9 @@ import {
 import type { Instance } from './instance.ts'
 
 /**
- * Serialises the value at an address, and charges steps for it. Returns undefined if it holds what cannot be serialised. Like the
- * interpreter's serialiser, it writes much that is not a value, such as NaN or a cycle, and leaves the check to the reader.
+ * Serialises the value at an address, and charges steps for it. Returns undefined if it holds what
+ * cannot be serialised. Like the interpreter's serialiser, it writes much that is not a value, such
+ * as NaN or a cycle, and leaves the check to the reader.
  */
 export function serialiseCollections(
   instance: Instance,
@@ -47,10 +53,16 @@ export function serialiseCollections(
   }
 }
 
-/** The objects that are written as strings, by their addresses: URLs and URLSearchParams (losses.ts). */
+/**
+ * The objects that are written as strings, by their addresses: URLs and URLSearchParams
+ * (losses.ts).
+ */
 type Texts = ReadonlyMap<number, string>
 
-/** Steps for each slot that is read and each object, and the bytes that one step copies. A step represents 4 to 5 ns. */
+/**
+ * Steps for each slot that is read and each object, and the bytes that one step copies. A step
+ * represents 4 to 5 ns.
+ */
 const SLOT_STEPS = 8
 const OBJECT_STEPS = 40
 const STEP_BYTES = 4
@@ -79,11 +91,17 @@ class Writer {
   readonly #heap: Heap
   readonly #texts: Texts | undefined
   readonly #memory: Uint8Array
-  /** The message may be as large as the memory that the interpreter's serialiser would have had for it. */
+  /**
+   * The message may be as large as the memory that the interpreter's serialiser would have had for
+   * it.
+   */
   readonly #maxBytes: number
   readonly #names = emptied(NAMES)
   readonly #body = emptied(BODY)
-  /** The number by which the message refers to each property name. The key is the name's atom: QuickJS's id of an interned string. */
+  /**
+   * The number by which the message refers to each property name. The key is the name's atom:
+   * QuickJS's id of an interned string.
+   */
   readonly #atoms = new Map<number, number>()
   /** The number of each object, for back references. */
   readonly #objects = new Map<number, number>()
@@ -102,7 +120,10 @@ class Writer {
     return messageOf(this.#atoms.size, this.#names, this.#body)
   }
 
-  /** Traps as the interpreter does when its steps run out. @param bytes that are about to be written */
+  /**
+   * Traps as the interpreter does when its steps run out.
+   * @param bytes that are about to be written
+   */
   #spend(steps: number, bytes = 0): void {
     this.steps -= steps + Math.ceil(bytes / STEP_BYTES)
     if (this.steps >= 0 && this.#body.length + bytes <= this.#maxBytes) return
@@ -164,7 +185,10 @@ class Writer {
     this.#copy(text + TEXT.units, length << wide)
   }
 
-  /** A rope is a string whose pieces have not been joined yet. The interpreter keeps its tree shallow. */
+  /**
+   * A rope is a string whose pieces have not been joined yet. The interpreter keeps its tree
+   * shallow.
+   */
   #flattened(at: number): string {
     this.#spend(OBJECT_STEPS)
     const rope = this.#heap.word(at)
@@ -231,7 +255,10 @@ class Writer {
     }
   }
 
-  /** The enumerable properties whose keys are not symbols, as a flat list: atom, address of the value, atom, address, …. */
+  /**
+   * The enumerable properties whose keys are not symbols, as a flat list: atom, address of the
+   * value, atom, address, ….
+   */
   #slotsOf(object: number): number[] {
     const heap = this.#heap
     const [count, values] = [heap.countProperties(object), heap.word(object + OBJECT.properties)]
@@ -258,7 +285,10 @@ class Writer {
     }
   }
 
-  /** How a property refers to its name: an odd number holds an integer name, and an even one points into the message's table (../values/format.ts). */
+  /**
+   * How a property refers to its name: an odd number holds an integer name, and an even one points
+   * into the message's table (../values/format.ts).
+   */
   #name(atom: number): number {
     if (atom >= INTEGER_ATOM) return 2 * (atom - INTEGER_ATOM) + 1
     const known = this.#atoms.get(atom)

@@ -1,6 +1,6 @@
-// Sets the interpreter's budgets (instructions, steps, memory and stack) before code runs, and explains the WebAssembly trap that ends it
-// when one runs out. The meters, which are globals that the instrumented interpreter updates as it runs (../wasm/globals.ts), show which
-// budget that was.
+// Sets the interpreter's budgets (instructions, steps, memory and stack) before code runs, and
+// explains the WebAssembly trap that ends it when one runs out. The meters, which are globals that
+// the instrumented interpreter updates as it runs (../wasm/globals.ts), show which budget that was.
 import type { Limits } from '../limits.ts'
 import { ClockForbidden, HeapFull, type Instance, InterpreterFault } from './instance.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'
@@ -14,7 +14,10 @@ export interface Budget {
   readonly names: Readonly<Record<'instructions' | 'steps' | 'memory', keyof Limits>>
 }
 
-/** The allocator's block can be this much larger than the requested size, so allocations only succeed for certain this far below a limit. */
+/**
+ * The allocator's block can be this much larger than the requested size, so allocations only
+ * succeed for certain this far below a limit.
+ */
 export const LARGEST_REMAINDER = 24
 
 export const HANDLER_NAMES = {

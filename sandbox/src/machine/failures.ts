@@ -1,4 +1,5 @@
-// Builds the errors that the sandbox itself raises while it runs a handler (machine.ts), as opposed to those that the handler throws.
+// Builds the errors that the sandbox itself raises while it runs a handler (machine.ts), as opposed
+// to those that the handler throws.
 import { SizeError, ValueError } from '../values/value.ts'
 import { type InvocationError, InvocationFailure, type Usage } from './outcome.ts'
 
@@ -32,7 +33,10 @@ export function invalidValue(problem: string): InvocationError {
   }
 }
 
-/** Converts an encoding or decoding error into an invocation failure. @throws `error` itself if it is of another kind */
+/**
+ * Converts an encoding or decoding error into an invocation failure.
+ * @throws `error` itself if it is of another kind
+ */
 export function valueFailure(error: unknown): InvocationFailure {
   if (error instanceof ValueError) return new InvocationFailure(invalidValue(error.message))
   if (!(error instanceof SizeError)) throw error

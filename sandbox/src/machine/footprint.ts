@@ -1,13 +1,17 @@
-// Finds a JavaScript value's footprint: the 32-bit words of QuickJS's heap that it consists of. machine.ts uses it to detect that a handler
-// left the object's state unchanged, without serialising the state.
+// Finds a JavaScript value's footprint: the 32-bit words of QuickJS's heap that it consists of.
+// machine.ts uses it to detect that a handler left the object's state unchanged, without
+// serialising the state.
 //
-// The interpreter's serialiser runs none of the object's code and follows no prototype, so its output depends only on the words that it
-// reads. If those words are the same before and after the handler, the output is the same too, even if a part was moved and put back, or
-// freed and rebuilt in place. The serialiser does not read reference counts or the garbage collector's links.
+// The interpreter's serialiser runs none of the object's code and follows no prototype, so its
+// output depends only on the words that it reads. If those words are the same before and after the
+// handler, the output is the same too, even if a part was moved and put back, or freed and rebuilt
+// in place. The serialiser does not read reference counts or the garbage collector's links.
 //
-// This walk visits the same structures in the same order, and records every word. It supports only what the decoder builds: plain objects,
-// dense arrays, dates, maps, sets and primitives. Any other value has no footprint, and is serialised and compared instead. The walk also returns the value
-// that it read, so that the caller can check it against the original bytes before trusting the footprint.
+// This walk visits the same structures in the same order, and records every word. It supports only
+// what the decoder builds: plain objects, dense arrays, dates, maps, sets and primitives. Any other
+// value has no footprint, and is serialised and compared instead. The walk also returns the value
+// that it read, so that the caller can check it against the original bytes before trusting the
+// footprint.
 import { setOwn } from '@halley/model'
 import { UNUSUAL, unlessUnusual, VALUE_DEPTH, type Value } from '../values/value.ts'
 import {
@@ -86,7 +90,10 @@ class Walk {
     }
   }
 
-  /** Reads a word, and adds it to the footprint. Callers that ignore the result only want it recorded. */
+  /**
+   * Reads a word, and adds it to the footprint. Callers that ignore the result only want it
+   * recorded.
+   */
   #word(at: number): number {
     this.words.push(at >>> 2)
     return this.#view.getUint32(at, true)
@@ -152,7 +159,8 @@ class Walk {
       const flags = this.#word(shape + SHAPE.entries + 8 * index) >>> 26
       const atom = this.#word(shape + SHAPE.entries + 8 * index + 4)
       if (atom === DELETED) continue
-      // A hidden field of the state is not enumerable, and its key may be a symbol with its name (../guest/bootstrap/privates.js).
+      // A hidden field of the state is not enumerable, and its key may be a symbol with its name
+      // (../guest/bootstrap/privates.js).
       const isHidden = depth === 1 && (flags & ENUMERABLE_VALUE.mask) === 0
       if (!isHidden && (flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw UNUSUAL
       const at = properties + 8 * index

@@ -1,7 +1,8 @@
-// Packs the input or output of a handler into one buffer, a frame, to pass it between the caller's thread and a worker. A frame consists of
-// messages, each an encoded array (../values/format.ts):
+// Packs the input or output of a handler into one buffer, a frame, to pass it between the caller's
+// thread and a worker. A frame consists of messages, each an encoded array (../values/format.ts):
 //
-//   request     [state, node's id, node's address]   the object: often the same in the next invocation
+//   request     [state, node's id, node's address]   the object: often the same in the next
+//                                                    invocation
 //               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event
 //               [caller's coordinates, node's coordinates, seed]   read only if the handler asks for them
 //   reply       [state]   empty if unchanged
@@ -67,7 +68,8 @@ export function withState(frame: Uint8Array, state: Uint8Array): Uint8Array {
   // The offset of the array's length, which follows its tag.
   const lengthAt = bodyStart(state) + 1
   if (state[lengthAt] !== 1) return joinMessages(state, frame.subarray(endOfMessage(frame, 0)))
-  // `[state]` replaces the first bytes of `[undefined, node's id, node's address]`, and then gets that array's length.
+  // `[state]` replaces the first bytes of `[undefined, node's id, node's address]`, and then gets
+  // that array's length.
   const joined = new Uint8Array(frame.length - STATELESS_BYTES + state.length)
   writeLength(joined, 0, endOfMessage(frame, 0) - 4 - STATELESS_BYTES + state.length)
   joined.set(state, 4)

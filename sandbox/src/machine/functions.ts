@@ -1,10 +1,14 @@
-// Reads the functions in QuickJS's heap (heap.ts): where each was written, and which variables it has captured. variables.ts starts from these.
+// Reads the functions in QuickJS's heap (heap.ts): where each was written, and which variables it
+// has captured. variables.ts starts from these.
 import { isBundle } from '@halley/model'
 import { MODULE_NAME, SourceMap } from '../source-map.ts'
 import { CLASS, type Heap, OBJECT } from './heap.ts'
 import type { Interpreter } from './interpreter.ts'
 
-/** Who wrote a function. `unknown` stands for one without a position, such as the initialiser of a class's fields. */
+/**
+ * Who wrote a function. `unknown` stands for one without a position, such as the initialiser of a
+ * class's fields.
+ */
 export type Writer = 'author' | 'package' | 'halley' | 'unknown'
 
 export interface Captured {
@@ -14,7 +18,8 @@ export interface Captured {
   readonly name: number
 }
 
-// Offsets in this build. The garbage collector links all that it manages in a circular list, whose head is in the runtime.
+// Offsets in this build. The garbage collector links all that it manages in a circular list, whose
+// head is in the runtime.
 const COLLECTED = { head: 80, next: 4, link: 8, type: 4 } as const
 const BYTECODE = {
   captures: 36,
@@ -93,7 +98,8 @@ export class Functions {
     if (heap.labelOf(heap.word(bytecode + BYTECODE.file)) !== MODULE_NAME) return 'halley'
     if (heap.word(bytecode + BYTECODE.sourceLength) === 0) return 'unknown'
     if (this.#map === undefined) return this.#unmapped
-    // The table of positions begins with the function's own line and column, counted from 0, in LEB128.
+    // The table of positions begins with the function's own line and column, counted from 0, in
+    // LEB128.
     const { memory } = this.#interpreter.instance
     let at = heap.word(bytecode + BYTECODE.positions)
     const next = (): number => {

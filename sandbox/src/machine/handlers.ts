@@ -30,7 +30,10 @@ export function handlerName(type: EventType): string {
 /** Events that create the state from the initial data in the code. */
 export const CREATING_EVENTS: ReadonlySet<string> = new Set<EventType>(['load', 'put', 'upgrade'])
 
-/** Events that every replica has to decide alike. They have neither clock nor randomness, and cannot call the host. */
+/**
+ * Events that every replica has to decide alike. They have neither clock nor randomness, and cannot
+ * call the host.
+ */
 export const PURE_EVENTS: ReadonlySet<string> = new Set<EventType>(['merge', 'validate'])
 
 export interface HandlerResult {
@@ -40,7 +43,8 @@ export interface HandlerResult {
 }
 
 /**
- * Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply.
+ * Interprets a handler's return value (`answer`): what it decides, and which values are the new
+ * state and the reply.
  * @throws InvocationFailure if the new state would lose data
  */
 export function interpretResult(
@@ -59,7 +63,8 @@ export function interpretResult(
     case 'validate':
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
-      // Null instead of undefined: without a reply, a value that the handler passed to `comet.answer` would be taken as the selection.
+      // Null instead of undefined: without a reply, a value that the handler passed to
+      // `comet.answer` would be taken as the selection.
       return { decision: 'keep', state: self, reply: isUndefined ? nullValue : answer }
     case 'timer':
     case 'answer':

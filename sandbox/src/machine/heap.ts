@@ -1,8 +1,10 @@
-// The layout of QuickJS's heap in the pinned build (../wasm/layout.ts), and a reader of it. Reading runs none of the object's code.
-// QuickJS's terms: an atom is the id of an interned property name, a shape lists an object's property names and flags, and a rope is a string whose pieces
-// are not joined yet.
+// The layout of QuickJS's heap in the pinned build (../wasm/layout.ts), and a reader of it. Reading
+// runs none of the object's code. QuickJS's terms: an atom is the id of an interned property name,
+// a shape lists an object's property names and flags, and a rope is a string whose pieces are not
+// joined yet.
 
-// The upper word of a value is its type tag. All other upper words belong to floats, which are shifted so that none collides with a tag.
+// The upper word of a value is its type tag. All other upper words belong to floats, which are
+// shifted so that none collides with a tag.
 export const TYPE = {
   bigint: 0xfffffff7,
   text: 0xfffffff9,
@@ -27,8 +29,9 @@ export function floatOf(low: number, high: number): number {
   return scratch.getFloat64(0, true)
 }
 
-// Offsets in this build's structures. `first`, `second` and `third` depend on the object's class. A dense array has the address of its elements in
-// `second`, and their count in `third`. `first` holds a Date's time, or points to the TABLE of a Map or a Set, a typed array's VIEW, or a BUFFER.
+// Offsets in this build's structures. `first`, `second` and `third` depend on the object's class. A
+// dense array has the address of its elements in `second`, and their count in `third`. `first`
+// holds a Date's time, or points to the TABLE of a Map or a Set, a typed array's VIEW, or a BUFFER.
 export const OBJECT = {
   flags: 4,
   shape: 20,
@@ -43,7 +46,10 @@ export const BIGINT = { length: 4, limbs: 8 } as const
 export const VIEW = { buffer: 12, offset: 16, length: 20, tracks: 24 } as const
 export const BUFFER = { length: 0, max: 4, state: 8, bytes: 12 } as const
 export const ROPE = { length: 4, left: 16, right: 24 } as const
-/** The entries of a Map or a Set form a circular list, whose head is in the table. An entry's offsets count from its link. */
+/**
+ * The entries of a Map or a Set form a circular list, whose head is in the table. An entry's
+ * offsets count from its link.
+ */
 export const TABLE = { head: 4 } as const
 export const ENTRY = { isDeleted: -4, next: 4, key: 16, value: 24 } as const
 /** The offset of the pointer to the table of atoms, in the runtime. */
@@ -55,7 +61,10 @@ export const CLASS = {
   date: 10,
   /** A built-in function. */
   native: 12,
-  /** The functions that are written in JavaScript: ordinary ones, generators, and the async forms of both. */
+  /**
+   * The functions that are written in JavaScript: ordinary ones, generators, and the async forms of
+   * both.
+   */
   functions: [13, 16, 54, 58] as readonly number[],
   bound: 14,
   buffer: 19,
@@ -72,11 +81,15 @@ export const CLASS = {
 /** An object flag: the elements are contiguous. */
 export const DENSE = 0x800
 
-/** Property flags, in the upper six bits: enumerable, and a value rather than an accessor or a reference. */
+/**
+ * Property flags, in the upper six bits: enumerable, and a value rather than an accessor or a
+ * reference.
+ */
 export const ENUMERABLE_VALUE = { mask: 0x3c, flags: 0x04 } as const
 
 /**
- * INTEGER_ATOM marks an atom that represents an integer. Other atoms refer to a string, in which NAME marks a name rather than a symbol.
+ * INTEGER_ATOM marks an atom that represents an integer. Other atoms refer to a string, in which
+ * NAME marks a name rather than a symbol.
  */
 export const INTEGER_ATOM = 0x80000000
 export const NAME = 1
@@ -106,7 +119,10 @@ export interface Property {
   readonly value: number
 }
 
-/** Reads values from the heap. In parameters, `object` is the address of an object, and `at` the address of a value's two words. 0 stands for none. */
+/**
+ * Reads values from the heap. In parameters, `object` is the address of an object, and `at` the
+ * address of a value's two words. 0 stands for none.
+ */
 export class Heap {
   readonly #view: DataView
   readonly #bytes: Buffer

@@ -1,9 +1,11 @@
-// The functions that the host computes synchronously for a handler, outside the interpreter: comet.hash, comet.verify, and the operations
-// behind web globals such as URL. Apart from random bytes and Intl, the results depend only on the operands, so onMerge, which has
-// to be deterministic, may use them.
+// The functions that the host computes synchronously for a handler, outside the interpreter:
+// comet.hash, comet.verify, and the operations behind web globals such as URL. Apart from random
+// bytes and Intl, the results depend only on the operands, so onMerge, which has to be
+// deterministic, may use them.
 //
-// Handlers pay for them in advance, in native steps: the unit in which work inside the interpreter is metered. A step represents 4 to 5 ns,
-// and the prices are about twice the slowest measured cost. So the step limit also bounds the time spent in these calls.
+// Handlers pay for them in advance, in native steps: the unit in which work inside the interpreter
+// is metered. A step represents 4 to 5 ns, and the prices are about twice the slowest measured
+// cost. So the step limit also bounds the time spent in these calls.
 import { createPublicKey, hash, verify } from 'node:crypto'
 import { verifySmallOrder } from '@halley/model/small-order'
 import { ValueReader } from '../values/decode.ts'
@@ -18,12 +20,16 @@ import { coordinatesOf, InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
 import { type RunningTurn, runTurn } from './turns.ts'
 
-/** The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has optimised the code. */
+/**
+ * The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has
+ * optimised the code.
+ */
 const CALL_STEPS = 2_500
 
 /**
- * Per byte of the operands in the interpreter, which is up to 2 bytes of UTF-8. SHA-256 takes 0.6 ns per byte with hardware support and 3
- * to 4 ns without. SHA-512, which Ed25519 uses, takes 1.1 ns.
+ * Per byte of the operands in the interpreter, which is up to 2 bytes of UTF-8. SHA-256 takes
+ * 0.6 ns per byte with hardware support and 3 to 4 ns without. SHA-512, which Ed25519 uses, takes
+ * 1.1 ns.
  */
 const BYTE_STEPS = 2
 
@@ -31,8 +37,8 @@ const BYTE_STEPS = 2
 const VERIFY_STEPS = 50_000
 
 /**
- * Implements the host functions that take an array of operands. Returns a pointer to a one-element array, or 0 if the operands
- * cannot be read.
+ * Implements the host functions that take an array of operands. Returns a pointer to a one-element
+ * array, or 0 if the operands cannot be read.
  */
 export function hostFunctions(
   interpreter: Interpreter
@@ -40,7 +46,8 @@ export function hostFunctions(
   const { host } = interpreter.instance
   let [event, services] = [host.handler, servicesOf(interpreter)]
   return (id, operands) => {
-    // The services keep state for one event. A new `host.handler` shows that another event has begun.
+    // The services keep state for one event. A new `host.handler` shows that another event has
+    // begun.
     if (host.handler !== event) [event, services] = [host.handler, servicesOf(interpreter)]
     if (id === HOST.collate) return compare(interpreter, operands, services)
     spend(interpreter, id === HOST.verify ? VERIFY_STEPS + CALL_STEPS : CALL_STEPS)
@@ -53,8 +60,9 @@ export function hostFunctions(
 }
 
 /**
- * What the operations behind web globals, and a workflow's turns, need of the machine. A turn runs the workflow's pending promise jobs with the time and
- * the seed of one entry of its journal (turns.ts). It numbers its draws of random bytes, and may pause if it is too long for one event.
+ * What the operations behind web globals, and a workflow's turns, need of the machine. A turn runs
+ * the workflow's pending promise jobs with the time and the seed of one entry of its journal
+ * (turns.ts). It numbers its draws of random bytes, and may pause if it is too long for one event.
  */
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
@@ -73,7 +81,8 @@ function servicesOf(interpreter: Interpreter): Services {
       turn = { ...asked, draws: 0 }
       const pause = runTurn(interpreter, turn, charge)
       turn = undefined
-      // Where the turn has paused, or else the steps that this event has left for further entries of the journal.
+      // Where the turn has paused, or else the steps that this event has left for further entries
+      // of the journal.
       return pause ?? host.handler?.run?.meter.sliceSteps ?? null
     },
     beginEntry: (isReplay) => host.handler?.run?.meter.beginEntry(isReplay) === true
@@ -81,8 +90,9 @@ function servicesOf(interpreter: Interpreter): Services {
 }
 
 /**
- * Compares two strings with a collator, without copying them in a message, which would take ten times as long. Returns 0 if the caller has to
- * send a message after all: for other values, for an invalid locale, and where there is no clock, which is while loading and in merges.
+ * Compares two strings with a collator, without copying them in a message, which would take ten
+ * times as long. Returns 0 if the caller has to send a message after all: for other values, for an
+ * invalid locale, and where there is no clock, which is while loading and in merges.
  *
  * @param operands three values in a row: the collator's key, and the strings
  */
@@ -123,7 +133,9 @@ function compute(id: number, operands: readonly Operand[], { spend }: Services):
   }
 }
 
-/** Charges steps. Traps if they run out, as the interpreter does; the meters then show the cause. */
+/**
+ * Charges steps. Traps if they run out, as the interpreter does; the meters then show the cause.
+ */
 export function spend({ instance: { meters } }: Interpreter, steps: number): void {
   // The meter has 32 bits, and a larger price must not wrap around.
   const left = Math.max(-1, meters.steps.value - steps)
@@ -131,10 +143,16 @@ export function spend({ instance: { meters } }: Interpreter, steps: number): voi
   if (left < 0) throw new WebAssembly.RuntimeError('no native steps are left')
 }
 
-/** The most steps that are refunded for copying a row or a send. Serialising any object takes 1,500 or more, so 1,000 writes would not fit otherwise. */
+/**
+ * The most steps that are refunded for copying a row or a send. Serialising any object takes 1,500
+ * or more, so 1,000 writes would not fit otherwise.
+ */
 export const FREE_COPY_STEPS = 3_000
 
-/** The operands as a message. It is made for the host, so it does not count against the object's memory. */
+/**
+ * The operands as a message. It is made for the host, so it does not count against the object's
+ * memory.
+ */
 export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8Array | undefined {
   const { memoryLimit, memoryPeak, memory } = interpreter.instance.meters
   const before = { limit: memoryLimit.value, peak: memoryPeak.value }
@@ -167,7 +185,10 @@ export function readOperands(
   }
 }
 
-/** Bounds a copy's memory, as a multiple of the heap. The serialiser's buffer grows by half each time, and old and new exist together meanwhile. */
+/**
+ * Bounds a copy's memory, as a multiple of the heap. The serialiser's buffer grows by half each
+ * time, and old and new exist together meanwhile.
+ */
 const COPIES = 4
 
 /** A malformed key or signature fails verification instead of throwing. */
@@ -195,7 +216,9 @@ function verified(
 const KEY_BYTES = 32
 const SIGNATURE_BYTES = 64
 
-/** Reads exactly `length` bytes, given raw, in hex, or in base64url as `halley keygen` prints them. */
+/**
+ * Reads exactly `length` bytes, given raw, in hex, or in base64url as `halley keygen` prints them.
+ */
 function bytesOf(operand: Operand, length: number): Uint8Array | undefined {
   if (typeof operand !== 'string') return operand.length === length ? operand : undefined
   if (operand.length === 2 * length) return decoded(operand, 'hex')

@@ -1,20 +1,24 @@
-// Heap images: snapshots of the QuickJS interpreter's WebAssembly memory and globals, taken while nothing is running. Restoring an image
-// gives each handler a clean heap with its code already loaded.
+// Heap images: snapshots of the QuickJS interpreter's WebAssembly memory and globals, taken while
+// nothing is running. Restoring an image gives each handler a clean heap with its code already
+// loaded.
 //
 //   0            data             stack                              heap
 //   |------------|................|---------------------------|.....|
 //   static data, C stack (5 MiB, zero at rest)                 ^ heapTop
 //
-// An image is stored as a diff against its parent. An object's code differs from the empty interpreter in a few of about 200 kilobytes. A
-// state or a suspended handler differs from its code's image in the memory that it touched. The root is the base image: the empty
-// interpreter's memory in full.
+// An image is stored as a diff against its parent. An object's code differs from the empty
+// interpreter in a few of about 200 kilobytes. A state or a suspended handler differs from its
+// code's image in the memory that it touched. The root is the base image: the empty interpreter's
+// memory in full.
 //
-// One image at a time is materialised, in `#active`. Restoring it copies back only the dirty blocks (wasm/marks.ts), about 10 KB after a
-// short handler. Switching images reverts the old diff, applies the new one, and marks both as dirty. Between images of one
-// program the program's own diff stays, since with a library it has megabytes.
+// One image at a time is materialised, in `#active`. Restoring it copies back only the dirty blocks
+// (wasm/marks.ts), about 10 KB after a short handler. Switching images reverts the old diff,
+// applies the new one, and marks both as dirty. Between images of one program the program's own
+// diff stays, since with a library it has megabytes.
 //
-// After a trap a dirty mark may be missing, so everything is copied: the static data, and the heap up to the highest allocated chunk. The
-// stack is always cleared down to its lowest pointer. So every invocation starts from the same bytes, whatever ran before.
+// After a trap a dirty mark may be missing, so everything is copied: the static data, and the heap
+// up to the highest allocated chunk. The stack is always cleared down to its lowest pointer. So
+// every invocation starts from the same bytes, whatever ran before.
 import { MARKS, markWritten } from '../wasm/marks.ts'
 import type { Instance } from './instance.ts'
 
@@ -32,7 +36,10 @@ export interface HeapImage {
   readonly bytes: number
 }
 
-/** The C stack's size is a property of the build: it lies between the static data and the resting stack pointer. */
+/**
+ * The C stack's size is a property of the build: it lies between the static data and the resting
+ * stack pointer.
+ */
 const STACK_BYTES = 5 * 1024 * 1024
 
 /** Leaf functions may use this many bytes below the stack pointer without moving it. */
@@ -42,12 +49,15 @@ const RED_ZONE = 128
 export const MARGIN = 64
 
 /**
- * Pieces start and end at multiples of this. With 64 bytes a greeting's image takes 6.9 KB, with 256 it takes 13 KB, with
- * 1,024 it takes 28 KB; finer than 64 saves little and makes more pieces.
+ * Pieces start and end at multiples of this. With 64 bytes a greeting's image takes 6.9 KB, with
+ * 256 it takes 13 KB, with 1,024 it takes 28 KB; finer than 64 saves little and makes more pieces.
  */
 const PIECE_BYTES = 64
 
-/** Dirty blocks at most this far apart are copied together, because the overhead of a copy equals a few kilobytes of copying. */
+/**
+ * Dirty blocks at most this far apart are copied together, because the overhead of a copy equals a
+ * few kilobytes of copying.
+ */
 const GAP_BYTES = 2048
 
 /** The overhead of an image's JavaScript objects. */
@@ -64,7 +74,10 @@ export class Images {
   readonly #marks: Int32Array
   /** Where the static data ends, and the stack starts. */
   readonly dataEnd: number
-  /** The base's memory up to its last chunk, and the memory of the most recently restored image. Zero pages are not resident. */
+  /**
+   * The base's memory up to its last chunk, and the memory of the most recently restored image.
+   * Zero pages are not resident.
+   */
   readonly #baseBytes: Uint8Array
   readonly #active: Buffer
   readonly #activeWords: Int32Array
@@ -131,14 +144,20 @@ export class Images {
     this.#begin(image.heapTop, image.memory)
   }
 
-  /** Prepares for a caller that fills the memory itself, with a heap of this extent (../cache/keeper.ts). The next restore copies everything. */
+  /**
+   * Prepares for a caller that fills the memory itself, with a heap of this extent
+   * (../cache/keeper.ts). The next restore copies everything.
+   */
   abandon({ top, memory }: { readonly top: number; readonly memory: number }): void {
     this.clearStack()
     this.#highest = this.touched
     this.#begin(top, memory)
   }
 
-  /** Sets the globals for a heap that ends at `top`, and of which the allocator holds `memory` bytes. */
+  /**
+   * Sets the globals for a heap that ends at `top`, and of which the allocator holds `memory`
+   * bytes.
+   */
   #begin(top: number, memory: number): void {
     const { meters, stackPointer } = this.#instance
     this.#isMarked = false
@@ -149,10 +168,14 @@ export class Images {
     meters.memoryRefused.value = 0
   }
 
-  /** The ranges below `top` that were written since the last restore or `takeWritten`, as pairs of start and end. The next restore copies everything. */
+  /**
+   * The ranges below `top` that were written since the last restore or `takeWritten`, as pairs of
+   * start and end. The next restore copies everything.
+   */
   takeWritten(top: number): number[] {
     const runs = this.#markedRuns(top, 0)
-    // Runs consist of whole blocks, so they are clipped to the static data, which lies below the table of marks, and to the heap.
+    // Runs consist of whole blocks, so they are clipped to the static data, which lies below the
+    // table of marks, and to the heap.
     for (const [index, address] of runs.entries())
       runs[index] =
         address < MARKS.table
@@ -260,7 +283,9 @@ export class Images {
     return count
   }
 
-  /** Whether a program wrote into the mark table. Only a bug in the interpreter would allow that. */
+  /**
+   * Whether a program wrote into the mark table. Only a bug in the interpreter would allow that.
+   */
   #isTableWritten(): boolean {
     const marks = this.#marks
     const end = groupOf(MARKS.table + marks.byteLength)
@@ -268,8 +293,9 @@ export class Images {
     return false
   }
 
-  // Materialises an image in `#active`, and marks where it differs from the previous one. An image is a program's diff with at most one more on top. If
-  // the program stays the same, only the top diff is undone, from `#covered`.
+  // Materialises an image in `#active`, and marks where it differs from the previous one. An image
+  // is a program's diff with at most one more on top. If the program stays the same, only the top
+  // diff is undone, from `#covered`.
   #write(image: HeapImage): void {
     if (image === this.#image) return
     const program = programOf(image)
@@ -351,7 +377,10 @@ export class Images {
   }
 }
 
-/** The first group from `group` on that has a mark, or one beyond `last`. A library's heap has thousands without any. */
+/**
+ * The first group from `group` on that has a mark, or one beyond `last`. A library's heap has
+ * thousands without any.
+ */
 function nextMarked(marks: Int32Array, group: number, last: number): number {
   let at = group
   while (at + 3 <= last && (marks[at]! | marks[at + 1]! | marks[at + 2]! | marks[at + 3]!) === 0)

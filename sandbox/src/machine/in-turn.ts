@@ -1,5 +1,6 @@
-// Runs several events of one object as one job in a worker, each on the state that the last successful one left. The caller's thread (../batch.ts) may
-// still reject an outcome, and then sends the later events again.
+// Runs several events of one object as one job in a worker, each on the state that the last
+// successful one left. The caller's thread (../batch.ts) may still reject an outcome, and then
+// sends the later events again.
 import { BATCH, SHORT_RUN } from '../limits.ts'
 import type { RowChannel } from '../rows.ts'
 import { joinMessages, NO_BYTES, splitMessages, withState } from './frame.ts'
@@ -43,14 +44,16 @@ export function runInTurn(
     const reply = run(request)
     replies.push(reply)
     work += workOf(reply.usage, request.frame.length)
-    // This event will run again with its own limits. The caller would not see later replies, so nobody would drop a handler that is suspended.
+    // This event will run again with its own limits. The caller would not see later replies, so
+    // nobody would drop a handler that is suspended.
     if (job.limits.isShort && isExceeded(reply)) break
     if (!reply.ok) continue
     if (reply.stored !== undefined) {
       if (changed !== undefined) replies[changed.index] = withoutMessage(replies[changed.index]!)
       changed = { index, message: splitMessages(reply.frame!).first }
     }
-    // The job ends if the next event would need more than a translated state. Only the caller's thread can pass on `local` or written rows.
+    // The job ends if the next event would need more than a translated state. Only the caller's
+    // thread can pass on `local` or written rows.
     const isStateKnown = !reply.stateChanged || reply.stored !== undefined
     hasWritten ||= (reply.rows?.writes.length ?? 0) > 0
     const isLast = reply.decision === 'wait' || endsBatch(request.type, reply.decision)
@@ -64,7 +67,10 @@ export function endsBatch(type: RequestType, decision: Decision): boolean {
   return decision === 'keep' && (type === 'delete' || CREATING_EVENTS.has(type))
 }
 
-/** Drops the state in QuickJS's format from a reply. The caller needs only the CBOR of a state that a later event has replaced. */
+/**
+ * Drops the state in QuickJS's format from a reply. The caller needs only the CBOR of a state that
+ * a later event has replaced.
+ */
 function withoutMessage(reply: MachineReply): MachineReply {
   return reply.ok
     ? { ...reply, frame: joinMessages(NO_BYTES, splitMessages(reply.frame!).second) }

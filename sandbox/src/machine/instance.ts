@@ -1,8 +1,9 @@
-// One WebAssembly instance of the QuickJS interpreter: its linear memory, its exports under readable names, its meters (the counters of its
-// budgets) and its host imports.
+// One WebAssembly instance of the QuickJS interpreter: its linear memory, its exports under
+// readable names, its meters (the counters of its budgets) and its host imports.
 //
-// This is the interpreter's only contact with the outside. The time comes from `clock`, and the time zone is UTC. There are no environment
-// variables, files or randomness, and the heap cannot grow.
+// This is the interpreter's only contact with the outside. The time comes from `clock`, and the
+// time zone is UTC. There are no environment variables, files or randomness, and the heap cannot
+// grow.
 import { HEAPS } from '../limits.ts'
 import { name } from '../wasm/bytes.ts'
 import {
@@ -30,18 +31,27 @@ export interface Instance {
   readonly native: Readonly<Record<ExportName, Native>>
   readonly meters: Readonly<Record<Meter, WebAssembly.Global<'i32'>>>
   readonly stackPointer: WebAssembly.Global<'i32'>
-  /** Function pointers to the counting allocator, for the interpreter's four-entry allocator table. */
+  /**
+   * Function pointers to the counting allocator, for the interpreter's four-entry allocator table.
+   */
   readonly allocator: readonly number[]
-  /** A function pointer that calls `host.handler.rejected`, for the interpreter's rejection tracker. */
+  /**
+   * A function pointer that calls `host.handler.rejected`, for the interpreter's rejection tracker.
+   */
   readonly tracker: number
   readonly host: Host
 }
 
-/** State shared between the machine and the interpreter's imports. The machine sets these fields; the imports read them. */
+/**
+ * State shared between the machine and the interpreter's imports. The machine sets these fields;
+ * the imports read them.
+ */
 export interface Host {
   /** Milliseconds since the epoch, or undefined where reading the clock is forbidden. */
   clock: number | undefined
-  /** Whether the handler read the clock. Recorded outside the heap, where no program can change it. */
+  /**
+   * Whether the handler read the clock. Recorded outside the heap, where no program can change it.
+   */
   clockRead: boolean
   /** The message [caller's coordinates, node's coordinates, seed]. */
   coordinates: Uint8Array | (() => Uint8Array)
@@ -49,21 +59,33 @@ export interface Host {
   coordinatesRead: boolean
   /** The number of host calls that the handler has made. */
   asked: number
-  /** Whether the run is an attempt in the caller's own thread (pool/attempts.ts), whose lower limits the program must not see. */
+  /**
+   * Whether the run is an attempt in the caller's own thread (pool/attempts.ts), whose lower limits
+   * the program must not see.
+   */
   attempted: boolean
-  /** Whether the run has the lower limits of the short lane (pool/lanes.ts), which the program must not see either. */
+  /**
+   * Whether the run has the lower limits of the short lane (pool/lanes.ts), which the program must
+   * not see either.
+   */
   isShort: boolean
   /** Runs the host function with this id. Returns a pointer to a value, or 0 for undefined. */
   call: (context: number, id: number, operands: number) => number
   /** Serves the ids that `call` does not answer itself: the functions of host-functions.ts. */
   compute: (id: number, operand: number) => number
-  /** In a turn of a workflow (turns.ts): takes the address of an error's stack as text, and returns that of the text to use. */
+  /**
+   * In a turn of a workflow (turns.ts): takes the address of an error's stack as text, and returns
+   * that of the text to use.
+   */
   rewriteStack: ((text: number) => number) | undefined
   /** Serves the running handler. Undefined while a module loads. */
   handler: HandlerHost | undefined
 }
 
-/** Where the running handler's calls of `comet.rows`, log lines, copies and rejections go (handler-host.ts). */
+/**
+ * Where the running handler's calls of `comet.rows`, log lines, copies and rejections go
+ * (handler-host.ts).
+ */
 export interface HandlerHost {
   /** Returns a pointer to a value, or 0 for undefined. */
   rows(operands: number): number
@@ -80,9 +102,15 @@ export interface HandlerHost {
 export interface JournalMeter {
   /** The steps that are left before the event should leave further entries to the next one. */
   readonly sliceSteps: number
-  /** Gives the next entry an allowance, so that earlier entries do not count against it. Returns false if the event should begin no further entry. */
+  /**
+   * Gives the next entry an allowance, so that earlier entries do not count against it. Returns
+   * false if the event should begin no further entry.
+   */
   beginEntry(isReplay: boolean): boolean
-  /** If a turn with marks should pause now: the steps that its entry has taken, with those of `earlier` events. */
+  /**
+   * If a turn with marks should pause now: the steps that its entry has taken, with those of
+   * `earlier` events.
+   */
   stepsAtPause(earlier: number): number | undefined
 }
 
@@ -95,7 +123,10 @@ export class AttemptEnded extends Error {}
 /** Thrown when the interpreter aborts, or calls an import that the sandbox does not provide. */
 export class InterpreterFault extends Error {}
 
-/** Thrown through the interpreter when the linear memory is used up. Without it the program would get an error that it can catch. */
+/**
+ * Thrown through the interpreter when the linear memory is used up. Without it the program would
+ * get an error that it can catch.
+ */
 export class HeapFull extends Error {}
 
 export function instantiate(
@@ -221,7 +252,8 @@ export function readClock(host: Host): number {
 const UTC = 0x00_43_54_55 // "UTC\0", little endian
 
 /**
- * A WebAssembly table takes only WebAssembly functions. This builds a module that turns a JavaScript function into one, by exporting its import:
+ * A WebAssembly table takes only WebAssembly functions. This builds a module that turns a
+ * JavaScript function into one, by exporting its import:
  *
  *   (module (import "a" "f" (func (param …) (result …))) (export "f" (func 0)))
  */

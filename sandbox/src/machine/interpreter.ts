@@ -1,6 +1,7 @@
-// Sets up QuickJS in a WebAssembly instance (instance.ts): a runtime with the counting allocator, a context, and the sandbox's own
-// JavaScript (../guest/bootstrap/). It also wraps the QuickJS calls that machine.ts makes. JavaScript values are passed as pointers into the heap,
-// which stay valid in all later snapshots of it (images).
+// Sets up QuickJS in a WebAssembly instance (instance.ts): a runtime with the counting allocator, a
+// context, and the sandbox's own JavaScript (../guest/bootstrap/). It also wraps the QuickJS calls
+// that machine.ts makes. JavaScript values are passed as pointers into the heap, which stay valid
+// in all later snapshots of it (images).
 import { copyOf } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
 import { MODULE_NAME } from '../source-map.ts'
@@ -28,7 +29,10 @@ export interface Interpreter {
   readonly context: number
   /** The bootstrap's functions. */
   readonly bootstrap: Readonly<Record<keyof typeof BOOTSTRAP, Pointer>>
-  /** (message, plan) → nothing; replaces the arrays that stand for maps and sets by real ones (collections.ts). */
+  /**
+   * (message, plan) → nothing; replaces the arrays that stand for maps and sets by real ones
+   * (collections.ts).
+   */
   readonly buildCollections: Pointer
   readonly undefinedValue: Pointer
   readonly nullValue: Pointer
@@ -41,9 +45,15 @@ export interface Interpreter {
   /** The address of the runtime's garbage collection threshold. */
   readonly collectAt: number
   readonly heap: Heap
-  /** The addresses of the prototypes that a stored object may have without losing anything (losses.ts). 0 stands for a null prototype. */
+  /**
+   * The addresses of the prototypes that a stored object may have without losing anything
+   * (losses.ts). 0 stands for a null prototype.
+   */
   readonly ordinaryPrototypes: readonly number[]
-  /** For cleanup-context.ts: the address of the context's reference to `Function.prototype`, that object, and one that inherits from it. */
+  /**
+   * For cleanup-context.ts: the address of the context's reference to `Function.prototype`, that
+   * object, and one that inherits from it.
+   */
   readonly functionPrototype: {
     readonly at: number
     readonly usual: number
@@ -61,12 +71,16 @@ const MODULE_FLAG = 1
 
 const LOCAL_WITHHELD = 'the handler uses `local`, which is withheld in this run'
 
-/** The offset in this build of the runtime's rejection tracker, for which the binary exports no setter. */
+/**
+ * The offset in this build of the runtime's rejection tracker, for which the binary exports no
+ * setter.
+ */
 const REJECTION_TRACKER = 160
 
 export function setUp(instance: Instance): Interpreter {
   const { native, host, allocator } = instance
-  // Math.random is seeded from the clock, in microseconds, so setting a known time lets us find its state in memory.
+  // Math.random is seeded from the clock, in microseconds, so setting a known time lets us find its
+  // state in memory.
   const knownMs = 1_234_567
   host.clock = knownMs
   growHeapOnce(instance)
@@ -77,7 +91,8 @@ export function setUp(instance: Instance): Interpreter {
   instance.setWord(runtime + REJECTION_TRACKER, instance.tracker)
   const context = native.newContext(runtime, 0)
   if (context === 0) throw new InterpreterFault('the interpreter made no context')
-  // The interpreter's own check of the stack throws an error that programs can catch; the meter's guard traps instead.
+  // The interpreter's own check of the stack throws an error that programs can catch; the meter's
+  // guard traps instead.
   native.setMaxStackSize(runtime, 0)
   const interpreter = {
     instance,
@@ -97,7 +112,8 @@ export function setUp(instance: Instance): Interpreter {
   const { heap } = interpreter
   const script = evaluateOwn(interpreter, guestScript('collections'))
   const collections = call(interpreter, script)
-  // Both scripts give an array of prototypes. That of collections.js follows the function that builds maps and sets.
+  // Both scripts give an array of prototypes. That of collections.js follows the function that
+  // builds maps and sets.
   const addresses = [bootstrap.prototypes, native.getIndex(context, collections, 1)].flatMap(
     (pointer) => {
       const prototypes = heap.objectAt(pointer)
@@ -115,7 +131,8 @@ export function setUp(instance: Instance): Interpreter {
   return { ...interpreter, bootstrap, buildCollections, ordinaryPrototypes, functionPrototype }
 }
 
-// Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image and never changes by growth.
+// Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image
+// and never changes by growth.
 function growHeapOnce({ native, meters, memory, stackPointer }: Instance): void {
   const allocate = memory.length - stackPointer.value - 512 * 1024
   const block = native.malloc(allocate)
@@ -133,8 +150,9 @@ function find({ view }: Instance, start: number, words: readonly number[], what:
 }
 
 /**
- * Runs the bootstrap, and serves its calls of the host (../guest/bootstrap/host.d.ts). `remaining` tells the instructions left, `announce` numbers an
- * asynchronous call, and `note` logs a line. `operands` is the address of the arguments. `host.handler` is undefined while a module loads.
+ * Runs the bootstrap, and serves its calls of the host (../guest/bootstrap/host.d.ts). `remaining`
+ * tells the instructions left, `announce` numbers an asynchronous call, and `note` logs a line.
+ * `operands` is the address of the arguments. `host.handler` is undefined while a module loads.
  */
 function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   const { instance, context } = interpreter
@@ -142,7 +160,8 @@ function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   host.call = (callContext, id, operands) => {
     switch (id) {
       case HOST.remaining:
-        // An attempt in the caller's thread, and a run in the short lane (../pool/lanes.ts), have lower limits, which the program must not see.
+        // An attempt in the caller's thread, and a run in the short lane (../pool/lanes.ts), have
+        // lower limits, which the program must not see.
         if (host.attempted) throw new AttemptEnded()
         if (host.isShort && host.handler !== undefined) {
           meters.instructions.value = -1
@@ -186,7 +205,8 @@ function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   ])
   const script = evaluateOwn(interpreter, guestScript('bootstrap/main'))
   const functions = call(interpreter, script, [given])
-  // A function keeps its source. The heap must stay small, because QuickJS collects garbage again only when it has grown by half.
+  // A function keeps its source. The heap must stay small, because QuickJS collects garbage again
+  // only when it has grown by half.
   for (const used of [toObject, given, script]) native.freeValue(context, used)
   if (native.resolveException(context, functions) !== 0)
     throw new InterpreterFault('the bootstrap failed')
@@ -283,8 +303,9 @@ function hasThrown(interpreter: Interpreter, result: Pointer): boolean {
 }
 
 /**
- * Serialises a value; undefined when it holds what cannot be serialised. QuickJS's own codec is tried first, here and in `deserialise`. It fails at the
- * first Map or Set, and only then does the slower code of collections.ts run.
+ * Serialises a value; undefined when it holds what cannot be serialised. QuickJS's own codec is
+ * tried first, here and in `deserialise`. It fails at the first Map or Set, and only then does the
+ * slower code of collections.ts run.
  */
 export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array | undefined {
   const { instance, context } = interpreter
@@ -343,5 +364,8 @@ function decode(interpreter: Interpreter, bytes: Uint8Array): Pointer | undefine
   return hasFailed ? undefined : value
 }
 
-/** The kinds of work that do not count against a handler (`exempt` in meter.ts), by the number that the bootstrap passes. 0 ends such work. */
+/**
+ * The kinds of work that do not count against a handler (`exempt` in meter.ts), by the number that
+ * the bootstrap passes. 0 ends such work.
+ */
 const EXEMPT_WORK = [undefined, 'check', 'load'] as const

@@ -1,9 +1,12 @@
-// Records the log lines and the outgoing data of one run of a handler. (A workflow's journal is unrelated.) Both are kept outside the heap:
+// Records the log lines and the outgoing data of one run of a handler. (A workflow's journal is
+// unrelated.) Both are kept outside the heap:
 //
 //   log lines   are needed when the handler fails, and after a trap the heap cannot be trusted;
-//   copies      fix the data of a message, a reply or a call at the moment when the handler gives it, and are not the handler's memory.
+//   copies      fix the data of a message, a reply or a call at the moment when the handler gives
+//               it, and are not the handler's memory.
 //
-// In the heap, `[index]` stands for a copy (../guest/bootstrap/actions.js). The caller's thread puts the value in its place (../reply.ts).
+// In the heap, `[index]` stands for a copy (../guest/bootstrap/actions.js). The caller's thread
+// puts the value in its place (../reply.ts).
 import type { Limits } from '../limits.ts'
 import { encodeItems } from '../values/encode.ts'
 import { outline } from '../values/outline.ts'
@@ -21,7 +24,10 @@ import { refuse } from './problems.ts'
 import type { Rejections } from './rejections.ts'
 import type { RowAccess } from './rows.ts'
 
-/** How many copies have their fixed cost refunded: enough for all actions. `comet.answer` may be called more often. */
+/**
+ * How many copies have their fixed cost refunded: enough for all actions. `comet.answer` may be
+ * called more often.
+ */
 const FREE_COPIES = 128
 
 /** The size limit of an event's actions (../reply.ts), at two bytes for each character. */
@@ -50,7 +56,8 @@ export class Journal {
   }
 
   /**
-   * @param operands the bootstrap's three arguments: `[value]`, its name in errors, and whether it is the data of a call
+   * @param operands the bootstrap's three arguments: `[value]`, its name in errors, and whether it
+   *   is the data of a call
    * @returns the index of the copy
    * @throws InvocationFailure if it is not a value, or if the copies are too large
    */
@@ -85,8 +92,9 @@ export class Journal {
   }
 
   /**
-   * Removes the copies of the actions or of the calls, and returns them as a message. It is empty if there are none. The copies are bytes,
-   * and those of the actions are followed by the warnings, as text.
+   * Removes the copies of the actions or of the calls, and returns them as a message. It is empty
+   * if there are none. The copies are bytes, and those of the actions are followed by the warnings,
+   * as text.
    */
   takeCopies(of: 'actions' | 'calls'): Uint8Array {
     const warnings = of === 'actions' ? this.warnings : []

@@ -1,15 +1,19 @@
-// Finds instances of JavaScript classes in a handler's output that serialising would damage. The interpreter's serialiser writes an instance as a plain
-// object with its public fields, so a stored `Money` comes back without its methods. A URL would become `{}`, so it is written as text instead.
-// In the table, "in a class" means in the code of a strict Halley class, and "copied" means returned or sent.
+// Finds instances of JavaScript classes in a handler's output that serialising would damage. The
+// interpreter's serialiser writes an instance as a plain object with its public fields, so a stored
+// `Money` comes back without its methods. A URL would become `{}`, so it is written as text
+// instead. In the table, "in a class" means in the code of a strict Halley class, and "copied"
+// means returned or sent.
 //
 //   the instance                                  in an object   in a class, copied   in a class, stored
 //   has private fields                            fails          fails                fails
 //   has a toJSON, or only accessors                              loses                loses
 //   has methods                                                                       loses
 //
-// A reply may leave out private fields if it has public ones, since it is not stored. The other losses keep all data, so they are warnings. They fail
-// the event only in a workflow, and for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. A workflow's replay must meet the same
-// errors as its first run, so the first row does not apply to it: what it copies may have private fields beside public ones.
+// A reply may leave out private fields if it has public ones, since it is not stored. The other
+// losses keep all data, so they are warnings. They fail the event only in a workflow, and for the
+// kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. A workflow's replay must meet the
+// same errors as its first run, so the first row does not apply to it: what it copies may have
+// private fields beside public ones.
 //
 // The walk reads the heap directly, so it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
@@ -20,7 +24,10 @@ import { readOperands, spend } from './host-functions.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
 
 export interface Strictness {
-  /** Whether the code is a class that has asked for the stricter rules: the last two columns of the table above. */
+  /**
+   * Whether the code is a class that has asked for the stricter rules: the last two columns of the
+   * table above.
+   */
   readonly isStrict: boolean
   /** Whether this is a workflow, whose replay has to see the same values as its first run. */
   readonly isRun: boolean
@@ -41,8 +48,9 @@ export interface Item {
 export const STATE: readonly Item[] = [{ name: 'the state', isStored: true }]
 
 /**
- * Checks serialised items for losses. Returns the bytes with each URL as text, or an error message that names the first instance that fails the event. A
- * loss that does not fail the event adds a warning, if the event has none yet.
+ * Checks serialised items for losses. Returns the bytes with each URL as text, or an error message
+ * that names the first instance that fails the event. A loss that does not fail the event adds a
+ * warning, if the event has none yet.
  *
  * @param array an array in the heap
  * @param bytes what the serialiser has made of it
@@ -66,7 +74,8 @@ export function checkedBytes(
     let loss = walk.lossOf(object, item, 0)
     if (loss?.isFatal === false) {
       strictness.warnings.push(`${describe(name, loss)}; use a plain object instead`)
-      // The walk has stopped at the warning, and a fatal loss or a URL may follow. A new walk passes over all warnings, and so reaches these.
+      // The walk has stopped at the warning, and a fatal loss or a URL may follow. A new walk
+      // passes over all warnings, and so reaches these.
       walk = new Walk(interpreter, strictness, walk.urls)
       loss = walk.lossOf(object, item, 0)
     }
@@ -110,7 +119,10 @@ const NEVER_CONVERTED =
 /** Decoding a property takes about 0.1 µs, besides its name. */
 export const PROPERTY_STEPS = 25
 
-/** A depth-first search for the first loss. In its methods, `object` is an address in the heap, and 0 stands for none. */
+/**
+ * A depth-first search for the first loss. In its methods, `object` is an address in the heap, and
+ * 0 stands for none.
+ */
 class Walk {
   /** The text of each URL and URLSearchParams that the walk has met. */
   urls: Map<number, string> | undefined
@@ -119,7 +131,10 @@ class Walk {
   readonly #ordinary: readonly number[]
   readonly #self: number
   readonly #strictness: Strictness
-  /** Whether the event had no warning when the walk began. Otherwise the walk reports only fatal losses. */
+  /**
+   * Whether the event had no warning when the walk began. Otherwise the walk reports only fatal
+   * losses.
+   */
   readonly #mayWarn: boolean
   /** The visited objects that have several references. */
   #shared: Set<number> | undefined
@@ -178,7 +193,10 @@ class Walk {
     return undefined
   }
 
-  /** What the instance itself would lose, apart from its parts. @param isSubclass whether it extends Date, Map or Set */
+  /**
+   * What the instance itself would lose, apart from its parts.
+   * @param isSubclass whether it extends Date, Map or Set
+   */
   #ownLoss(object: number, { isStored, isReply }: Item, isSubclass: boolean): Loss | undefined {
     const isAnyLossFatal = this.#strictness.isRun || isSubclass
     const kind = this.#kindOf(this.#heap.prototypeOf(object))
@@ -189,7 +207,8 @@ class Walk {
     const hasBuiltInName = NEVER_CONVERTED.test(kind)
     const own = this.#propertiesOf(object)
     const hasData = this.#heap.classOf(object) !== CLASS.object || own.some(({ isData }) => isData)
-    // An instance with data is of the author's own class, which only has the name of a built-in one.
+    // An instance with data is of the author's own class, which only has the name of a built-in
+    // one.
     const isFatal = isAnyLossFatal || (hasBuiltInName && !hasData)
     const needsPrivates = !hasData || !(isReply || this.#strictness.isRun)
     if (!isFatal && needsPrivates && own.some(({ isPrivateField }) => isPrivateField))
@@ -208,7 +227,9 @@ class Walk {
     }
   }
 
-  /** Adds a URL or URLSearchParams to `urls`. Returns false for an author's class of the same name. */
+  /**
+   * Adds a URL or URLSearchParams to `urls`. Returns false for an author's class of the same name.
+   */
   #recordUrl(object: number): boolean {
     const text = this.#textOf(object)
     if (text === undefined) return false
@@ -218,8 +239,9 @@ class Walk {
   }
 
   /**
-   * The text of a URL or URLSearchParams. The private fields that hold objects are identified by their order in ../guest/web/url.js: a URLSearchParams
-   * begins with the array `#pairs`, and a URL with `#parts`, followed by `#params` once `searchParams` has been used.
+   * The text of a URL or URLSearchParams. The private fields that hold objects are identified by
+   * their order in ../guest/web/url.js: a URLSearchParams begins with the array `#pairs`, and a URL
+   * with `#parts`, followed by `#params` once `searchParams` has been used.
    *
    * @param isNested whether the object is a URL's `#params`, and so may not be a URL itself
    */
@@ -293,7 +315,8 @@ class Walk {
     return members
   }
 
-  // Charges steps for reading properties. The rest of the walk reads only what the serialiser was paid for, which does not include prototypes.
+  // Charges steps for reading properties. The rest of the walk reads only what the serialiser was
+  // paid for, which does not include prototypes.
   #propertiesOf(object: number): Property[] {
     const properties = this.#heap.propertiesOf(object)
     const steps = properties.reduce(

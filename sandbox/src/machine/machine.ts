@@ -1,15 +1,19 @@
-// The machine: one QuickJS interpreter that runs handlers one at a time. Before each run (an invocation), its heap is restored from an
-// image, a snapshot with the object's code already loaded, and often its state too (image.ts). A handler that awaits a host call is
-// suspended as a "chain" (chains.ts).
+// The machine: one QuickJS interpreter that runs handlers one at a time. Before each run (an
+// invocation), its heap is restored from an image, a snapshot with the object's code already
+// loaded, and often its state too (image.ts). A handler that awaits a host call is suspended as a
+// "chain" (chains.ts).
 //
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
 //        └── with the state in it, if there is such an image ──┘
 //
-//   frame     the input or the output of a run, as encoded arrays ("messages", frame.ts). An event's input is the object, the event and the coordinates
+//   frame     the input or the output of a run, as encoded arrays ("messages", frame.ts). An
+//             event's input is the object, the event and the coordinates
 //   program   an object's loaded code, with its image
 //   journal   a run's log lines and outgoing data, which are kept outside the heap
-//   asked     how many host calls the handler has made. They are numbered from 1, and `outstanding` has those without an answer
-//   words     the heap words that hold the state, if known. If none has changed, the state need not be serialised
+//   asked     how many host calls the handler has made. They are numbered from 1, and `outstanding`
+//             has those without an answer
+//   words     the heap words that hold the state, if known. If none has changed, the state need not
+//             be serialised
 
 import { steadyMs } from '@halley/clock'
 import { CRDT_MARK } from '@halley/model'
@@ -64,7 +68,10 @@ import { isCausedByProgram, settle, thrownError, withPosition } from './running.
 import { States } from './states.ts'
 import { firstDiscarded, NO_SUSPECTS } from './variables.ts'
 
-/** The result of an attempt: a trial run in the caller's own thread, within low limits (../pool/attempts.ts). */
+/**
+ * The result of an attempt: a trial run in the caller's own thread, within low limits
+ * (../pool/attempts.ts).
+ */
 export interface Attempted {
   readonly reply?: MachineReply
   readonly steps: number
@@ -84,7 +91,10 @@ export class Machine {
   #mayWait = false
   /** The journal of the current run, once its handler is about to start. */
   #journal: Journal | undefined
-  /** Moves the heaps that objects keep for `comet.cached`. It is created on first use, because it slows the calls into the interpreter. */
+  /**
+   * Moves the heaps that objects keep for `comet.cached`. It is created on first use, because it
+   * slows the calls into the interpreter.
+   */
   #keeper: Keeper | undefined
   /** What the current run has done to its object's kept heap. */
   #cache: CacheReply | undefined
@@ -132,7 +142,10 @@ export class Machine {
     return this.#chains.has(chain)
   }
 
-  /** Runs an invocation, or resumes or drops a suspended one. Never throws because of the object's code. */
+  /**
+   * Runs an invocation, or resumes or drops a suspended one. Never throws because of the object's
+   * code.
+   */
   run(request: MachineRequest): MachineReply {
     const started = steadyMs()
     this.#journal = undefined
@@ -156,9 +169,10 @@ export class Machine {
   }
 
   /**
-   * Runs an invocation within the bounds of an attempt, and returns the total steps used. There is no reply, and no effect, if it exceeds those
-   * limits, awaits a host call without `mayWait`, or fails with anything but one of OWN_ERRORS. Otherwise the reply is identical to that of
-   * `run`, usage counts included.
+   * Runs an invocation within the bounds of an attempt, and returns the total steps used. There is
+   * no reply, and no effect, if it exceeds those limits, awaits a host call without `mayWait`, or
+   * fails with anything but one of OWN_ERRORS. Otherwise the reply is identical to that of `run`,
+   * usage counts included.
    */
   attempt(request: EventRequest, bounds = STRANGERS_BOUNDS, mayWait = false): Attempted {
     const limits = bounds.lower(request.limits)
@@ -169,7 +183,10 @@ export class Machine {
     )
   }
 
-  /** Resumes an attempt that was suspended. The bounds cover the whole handler, from its start. If there is no reply, the chain is gone. */
+  /**
+   * Resumes an attempt that was suspended. The bounds cover the whole handler, from its start. If
+   * there is no reply, the chain is gone.
+   */
   attemptAgain({ chain: number, frame }: MachineRequest, bounds: Bounds): Attempted {
     const chain = this.#chains.take(number)
     if (chain === undefined || frame.length > bounds.frameBytes) return { steps: 0 }
@@ -255,7 +272,8 @@ export class Machine {
     meter.moduleBytes =
       program.used.memory + (ownHeapBytes === undefined ? 0 : ownHeapBytes - program.image.memory)
     const ready = this.#preparation.prepare(program, request, object, event, meter, ownHeapBytes)
-    // `ready` has values in the interpreter: `self` is the handler's `this`, and `first` and `second` are its arguments.
+    // `ready` has values in the interpreter: `self` is the handler's `this`, and `first` and
+    // `second` are its arguments.
     const running = {
       program,
       request,
@@ -301,8 +319,8 @@ export class Machine {
     return this.#advance({ ...running, words: undefined, outstanding }, meter)
   }
 
-  // Runs all pending jobs, then finishes or suspends the handler. It finishes only when it has returned and all its host calls are
-  // answered, so nothing that it started outlives its outcome.
+  // Runs all pending jobs, then finishes or suspends the handler. It finishes only when it has
+  // returned and all its host calls are answered, so nothing that it started outlives its outcome.
   #advance(running: Running, meter: InvocationMeter): Part {
     const interpreter = this.#interpreter
     const { request, self, words } = running
@@ -339,14 +357,18 @@ export class Machine {
     part.hasReadClock = hasReadClock
     part.rows = rows?.last
     if (part.stateChanged && request.isStored) this.#states.replaced()
-    // A heap with a changed default value is dropped, because later events must find that value as it was loaded.
+    // A heap with a changed default value is dropped, because later events must find that value as
+    // it was loaded.
     if (request.cache && !isAsLoaded) this.#cache = {}
     else if (request.cache) this.#keepHeap(running.program, request.cache)
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
     return part
   }
 
-  /** Returns whether the author's variables are unchanged. @throws InvocationFailure if a change to them would be discarded */
+  /**
+   * Returns whether the author's variables are unchanged.
+   * @throws InvocationFailure if a change to them would be discarded
+   */
   #checkVariables(
     { program: { variables }, self, suspects: earlier }: Running,
     state: Pointer
@@ -369,16 +391,17 @@ export class Machine {
   }
 
   #keepHeap(program: Program, request: CacheRequest): void {
-    // An empty reply drops the kept heap. It stands if the interpreter fails during `end`, after which the buffer cannot be trusted.
+    // An empty reply drops the kept heap. It stands if the interpreter fails during `end`, after
+    // which the buffer cannot be trusted.
     this.#cache = {}
     const { cache, error } = (this.#keeper as Keeper).end(program, request)
     this.#cache = cache
     if (error !== undefined) throw new InvocationFailure(error)
   }
 
-  // A state whose property names collide in the hash table takes quadratic time to decode. It is refused before it exceeds the decoding
-  // budget, or the object could never be loaded again. Decoding costs about as much as building did, so it is only tested if building was
-  // expensive.
+  // A state whose property names collide in the hash table takes quadratic time to decode. It is
+  // refused before it exceeds the decoding budget, or the object could never be loaded again.
+  // Decoding costs about as much as building did, so it is only tested if building was expensive.
   #checkReadable(
     { program, request, object, event }: Running,
     part: Part,
@@ -391,7 +414,8 @@ export class Machine {
       ...(part.stateChanged ? [{ before: object, after: first }] : []),
       ...(part.localChanged ? [{ before: event, after: splitMessages(second).first }] : [])
     ]
-    // The budget that a later event has for decoding. The test allows only a share of it, which leaves a margin.
+    // The budget that a later event has for decoding. The test allows only a share of it, which
+    // leaves a margin.
     const allowedFor = ({ length }: Uint8Array) => INPUT.steps + INPUT.stepsPerByte * length
     for (const { before, after: written } of changed) {
       if (built <= allowedFor(written) / 4) continue
@@ -418,7 +442,8 @@ export class Machine {
   #suspend(running: Running, asked: number, meter: InvocationMeter): Part {
     const { program, request, object, event, coordinates } = running
     if (this.#instance.host.attempted && !this.#mayWait) throw new AttemptEnded()
-    // A handler on a kept heap cannot be suspended. On CHAIN_LOST, ../cache/caches.ts runs the event again without that heap.
+    // A handler on a kept heap cannot be suspended. On CHAIN_LOST, ../cache/caches.ts runs the
+    // event again without that heap.
     if (request.cache) throw new InvocationFailure(chainLost().error)
     meter.endHandler()
     const frame = requests(this.#interpreter, meter, running)
@@ -475,7 +500,10 @@ function isEvent(request: MachineRequest): request is EventRequest {
 
 const NONE: ReadonlySet<number> = new Set()
 
-/** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data cannot be stored */
+/**
+ * The object's message, with its state merged over the initial data in the code.
+ * @throws InvocationFailure if that data cannot be stored
+ */
 function overlay(
   program: Program,
   message: Uint8Array,
@@ -504,8 +532,9 @@ function overlay(
 }
 
 /**
- * The first item of a handler's output as a later event would get it: with copies for shared parts, since the interpreter reads no back
- * references. Undefined if it is too large or no value, which the caller's side then reports.
+ * The first item of a handler's output as a later event would get it: with copies for shared parts,
+ * since the interpreter reads no back references. Undefined if it is too large or no value, which
+ * the caller's side then reports.
  */
 function asInput(message: Uint8Array): Uint8Array | undefined {
   try {
@@ -521,7 +550,10 @@ function stateIn(message: Uint8Array, maxBytes?: number): Uint8Array {
   return encodeItems('the state', [new ValueReader(message).next('the state', maxBytes)])
 }
 
-/** The function that runs for an event. An object with crdt fields reports their types whenever its state is created, even without a handler. */
+/**
+ * The function that runs for an event. An object with crdt fields reports their types whenever its
+ * state is created, even without a handler.
+ */
 function methodFor({ methods }: Program, type: EventType): Pointer | undefined {
   const { handler } = EVENTS[type]
   const method = handler === undefined ? undefined : methods.get(handler)

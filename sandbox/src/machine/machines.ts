@@ -1,8 +1,10 @@
-// Chooses the machine (an interpreter instance, see machine.ts) that runs an event. A thread has one with a small heap for most events, one with a large
-// heap for those that might not fit, and one for objects that keep their heap for `comet.cached`.
+// Chooses the machine (an interpreter instance, see machine.ts) that runs an event. A thread has
+// one with a small heap for most events, one with a large heap for those that might not fit, and
+// one for objects that keep their heap for `comet.cached`.
 //
-// A state of 100 KiB can take 8 MB of heap, and a merge has several of them. The large machine is created when it is first needed. The
-// operating system gives it memory only as it is used, but never takes that back. So the machine is dropped after an event that used much.
+// A state of 100 KiB can take 8 MB of heap, and a merge has several of them. The large machine is
+// created when it is first needed. The operating system gives it memory only as it is used, but
+// never takes that back. So the machine is dropped after an event that used much.
 //
 // The request alone decides which machine runs it, so the outcome is the same in every thread.
 import { type CacheRequest, freeBuffer } from '../cache/kept-heap.ts'
@@ -11,14 +13,20 @@ import { Machine } from './machine.ts'
 import type { MachineReply, MachineRequest } from './outcome.ts'
 import { selfCheck } from './self-check.ts'
 
-/** The large machine has this many times as much room for code images. That of a class with 4 MiB of code may take 30 MB. */
+/**
+ * The large machine has this many times as much room for code images. That of a class with 4 MiB of
+ * code may take 30 MB.
+ */
 const LARGE_IMAGES = 4
 
 export class Machines {
   readonly #module: WebAssembly.Module
   readonly #small: Machine
   #large: Machine | undefined
-  /** Runs only events on kept heaps (../cache/keeper.ts). If other events ran in between, it would have to copy the whole heap each time. */
+  /**
+   * Runs only events on kept heaps (../cache/keeper.ts). If other events ran in between, it would
+   * have to copy the whole heap each time.
+   */
   #keeping: Machine | undefined
 
   /** @throws if a machine fails its self-check */
@@ -45,7 +53,8 @@ export class Machines {
   #runKept(request: MachineRequest, cache: CacheRequest): MachineReply {
     const machine = this.#keeping ?? this.#createLarge()
     const reply = machine.run(request)
-    // The size of the kept heap is no reason to drop the machine, because the next event needs that memory again.
+    // The size of the kept heap is no reason to drop the machine, because the next event needs that
+    // memory again.
     const needed = machine.kept.programs + (cache.heap?.buffer.byteLength ?? 0)
     this.#keeping = machine.touched > HEAPS.retained + needed ? undefined : machine
     if (reply.cache !== undefined && cache.heap !== undefined) {
@@ -67,7 +76,10 @@ export class Machines {
   }
 }
 
-/** The most heap that an event can need: for its input, for the handler, and for writing the outcome, and for a large module with its allowance. */
+/**
+ * The most heap that an event can need: for its input, for the handler, and for writing the
+ * outcome, and for a large module with its allowance.
+ */
 function maxHeapBytes({ frame, limits }: MachineRequest): number {
   const module = Math.max(0, 2 * limits.loadMemoryBytes + limits.sourceBytes - HEAPS.smallModule)
   const input = INPUT.heapPerByte * frame.length

@@ -1,19 +1,26 @@
-// Meters one run of a handler (an invocation): sets the budgets of its three phases, and reads what was used. Instructions are QuickJS
-// bytecodes, and steps measure the native work inside the interpreter (../limits.ts).
+// Meters one run of a handler (an invocation): sets the budgets of its three phases, and reads what
+// was used. Instructions are QuickJS bytecodes, and steps measure the native work inside the
+// interpreter (../limits.ts).
 //
-//   reading the input     is the sandbox's work, with steps in proportion to the message; the heap that it fills is not the handler's
-//   the handler           instructions, steps, memory, stack; a large input adds to steps and memory (INPUT, in limits.ts)
-//   writing the outcome   is the sandbox's work again, with budgets in proportion to what the heap holds
+//   reading the input     is the sandbox's work, with steps in proportion to the message; the heap
+//                         that it fills is not the handler's
+//   the handler           instructions, steps, memory, stack; a large input adds to steps and
+//                         memory (INPUT, in limits.ts)
+//   writing the outcome   is the sandbox's work again, with budgets in proportion to what the heap
+//                         holds
 //
-// So the reported usage is the handler's alone. It is the same whether the state was decoded or came from a cached image, and whether the
-// outcome was serialised or found to be unchanged.
+// So the reported usage is the handler's alone. It is the same whether the state was decoded or
+// came from a cached image, and whether the outcome was serialised or found to be unchanged.
 //
-// The interpreter's meters of instructions and steps count down. All steps so far are `#steps + #armed - meters.steps`. So a larger budget raises `#armed`
-// and the meter alike, and a refund raises `#steps` and the meter alike. `#loading` is the part of all steps that went into input and refunds.
+// The interpreter's meters of instructions and steps count down. All steps so far are
+// `#steps + #armed - meters.steps`. So a larger budget raises `#armed` and the meter alike, and a
+// refund raises `#steps` and the meter alike. `#loading` is the part of all steps that went into
+// input and refunds.
 //
-// An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh limits (`#room`). A turn is the stretch of the workflow's
-// function that one entry sets off. In code with marks (../old-data/marked-limits.ts), a long turn may pause
-// and continue in the next event.
+// An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh
+// limits (`#room`). A turn is the stretch of the workflow's function that one entry sets off. In
+// code with marks (../old-data/marked-limits.ts), a long turn may pause and continue in the next
+// event.
 import { steadyMs } from '@halley/clock'
 import {
   CACHES,
@@ -44,14 +51,20 @@ type Room = Omit<Budget, 'names'>
 
 /** Budgets of the sandbox's own work for an invocation. */
 export interface Overheads {
-  /** Decoding a message. Only property names that collide in the interpreter's hash tables can exhaust these steps. */
+  /**
+   * Decoding a message. Only property names that collide in the interpreter's hash tables can
+   * exhaust these steps.
+   */
   readonly input: Room & { readonly stepsPerByte: number }
   /**
-   * Encoding state, `local`, reply and actions: fewer than 2 steps per byte of heap that they occupy. The bytecode instructions collect the
-   * parts; the serialiser itself executes none.
+   * Encoding state, `local`, reply and actions: fewer than 2 steps per byte of heap that they
+   * occupy. The bytecode instructions collect the parts; the serialiser itself executes none.
    */
   readonly outcome: Omit<Room, 'memoryBytes'> & { readonly stepsPerHeapByte: number }
-  /** Describing an exception, or locating an invalid part of an outcome: a few strings and one traversal. */
+  /**
+   * Describing an exception, or locating an invalid part of an outcome: a few strings and one
+   * traversal.
+   */
   readonly description: Room
   /** The most steps that a large input or module adds to the handler's. */
   readonly extraSteps: number
@@ -60,10 +73,16 @@ export interface Overheads {
 /** The meters have 32 bits. */
 const MAX_INT32 = 0x7fffffff
 
-/** The allowance for work that does not count against a handler, in steps and in instructions: about a second. */
+/**
+ * The allowance for work that does not count against a handler, in steps and in instructions: about
+ * a second.
+ */
 const EXEMPT_STEPS = 200_000_000
 
-/** Enough to hide or restore the most private fields that a state can have (../guest/bootstrap/privates.js). */
+/**
+ * Enough to hide or restore the most private fields that a state can have
+ * (../guest/bootstrap/privates.js).
+ */
 const STATE_INSTRUCTIONS = 50_000
 
 const OVERHEADS: Overheads = {
@@ -84,7 +103,10 @@ const OVERHEADS: Overheads = {
   extraSteps: MAX_INT32
 }
 
-/** The smaller budgets of an attempt (bounds.ts). @param inputBytes the heap that its input may take */
+/**
+ * The smaller budgets of an attempt (bounds.ts).
+ * @param inputBytes the heap that its input may take
+ */
 export function attemptOverheads({ instructions, steps }: Work, inputBytes: number): Overheads {
   return {
     input: { ...OVERHEADS.input, steps, stepsPerByte: 0, memoryBytes: inputBytes },
@@ -108,7 +130,9 @@ type Phase = 'before' | 'input' | 'handler' | 'outcome' | 'described'
 const NO_ROOM: Room = { instructions: 0, steps: 0, memoryBytes: 0, stackBytes: 0 }
 
 export class InvocationMeter implements JournalMeter {
-  /** The heap that loading the object's module took. The machine sets it before the handler runs. */
+  /**
+   * The heap that loading the object's module took. The machine sets it before the handler runs.
+   */
   moduleBytes = 0
   readonly #instance: Instance
   readonly #collectAt: number
@@ -118,7 +142,8 @@ export class InvocationMeter implements JournalMeter {
   #phase: Phase = 'before'
   // The allocator's bytes in the program's image.
   #base = 0
-  // The allocator's bytes before the current input was decoded, and the bytes taken by all input so far.
+  // The allocator's bytes before the current input was decoded, and the bytes taken by all input so
+  // far.
   #start = 0
   #input: number
   // The step budget for decoding the current message, and the steps that earlier messages took.
@@ -133,16 +158,20 @@ export class InvocationMeter implements JournalMeter {
   // The steps of earlier phases, and the current phase's budget.
   #steps = 0
   #armed = 0
-  // The depth of nested exempt work, the steps that it has taken, and the handler's meters while it runs.
+  // The depth of nested exempt work, the steps that it has taken, and the handler's meters while it
+  // runs.
   #exemptions = 0
   #exempted = 0
   #saved: Exemption | undefined
   // What the loads of caches have taken.
   #loads: Work = NOTHING
-  // What is added to the limits of a workflow's event, which may process several entries of the run's journal.
+  // What is added to the limits of a workflow's event, which may process several entries of the
+  // run's journal.
   #room = NO_ROOM
 
-  /** @param before the usage before the handler was suspended; one budget covers all its resumptions */
+  /**
+   * @param before the usage before the handler was suspended; one budget covers all its resumptions
+   */
   constructor(
     { instance, collectAt }: Interpreter,
     limits: RunLimits,
@@ -165,7 +194,10 @@ export class InvocationMeter implements JournalMeter {
     if (!this.#isTrial) this.#limits = raise(this.#limits)
   }
 
-  /** Whether this is an attempt or a short run (../pool/). It only finds out whether the event is short, so it must stay short. A long event runs again. */
+  /**
+   * Whether this is an attempt or a short run (../pool/). It only finds out whether the event is
+   * short, so it must stay short. A long event runs again.
+   */
   get #isTrial(): boolean {
     return this.#instance.host.attempted || this.#limits.isShort === true
   }
@@ -186,7 +218,9 @@ export class InvocationMeter implements JournalMeter {
     this.#arm(instructions, this.#inputSteps, base + memoryBytes, stackBytes)
   }
 
-  /** Accounts for a state that came from a cached image, as if it had been decoded in `steps` steps. */
+  /**
+   * Accounts for a state that came from a cached image, as if it had been decoded in `steps` steps.
+   */
   reused(steps: number): void {
     this.#loading += steps
   }
@@ -220,12 +254,16 @@ export class InvocationMeter implements JournalMeter {
       stackBytes
     )
     meters.memoryPeak.value = held
-    // Garbage is collected when half of the default memory is spent. That must not depend on the limits, which are lower in an attempt.
+    // Garbage is collected when half of the default memory is spent. That must not depend on the
+    // limits, which are lower in an attempt.
     const half = (DEFAULT_LIMITS.memoryBytes + this.#extra) >>> 1
     this.#instance.setWord(this.#collectAt, Math.max(this.#floor + half, held + (half >>> 1)))
   }
 
-  /** Decodes a message while the handler runs. Its heap and steps count as input, so they add to the handler's limits. */
+  /**
+   * Decodes a message while the handler runs. Its heap and steps count as input, so they add to the
+   * handler's limits.
+   */
   receive<T>(message: Uint8Array, decode: () => T): T {
     const { meters, view, setWord } = this.#instance
     const [held, left, budget] = [meters.memory.value, meters.steps.value, this.#budget().steps]
@@ -243,7 +281,8 @@ export class InvocationMeter implements JournalMeter {
       this.#input += grown
       this.#loading += taken
       this.#steps += taken
-      // The larger input may have raised the budget. The handler gets back its steps and that raise, or none if the decoding has overrun its own.
+      // The larger input may have raised the budget. The handler gets back its steps and that
+      // raise, or none if the decoding has overrun its own.
       const more = this.#budget().steps - budget
       this.#armed += more
       meters.steps.value = taken > allowed ? -1 : left + more
@@ -253,7 +292,10 @@ export class InvocationMeter implements JournalMeter {
     }
   }
 
-  /** Gives back steps that were the sandbox's own work. They count as loading, which has a price but no limit. */
+  /**
+   * Gives back steps that were the sandbox's own work. They count as loading, which has a price but
+   * no limit.
+   */
   refund(steps: number): void {
     this.#instance.meters.steps.value += steps
     this.#loading += steps
@@ -261,9 +303,10 @@ export class InvocationMeter implements JournalMeter {
   }
 
   /**
-   * Begins or ends work that does not count against the handler: checking arguments, and loading a cache. All such work of an event shares
-   * one allowance. Loads run the author's code, so together they also stay within the handler's limits. Strangers' code has no allowance, and
-   * pays for this work like for any other.
+   * Begins or ends work that does not count against the handler: checking arguments, and loading a
+   * cache. All such work of an event shares one allowance. Loads run the author's code, so together
+   * they also stay within the handler's limits. Strangers' code has no allowance, and pays for this
+   * work like for any other.
    *
    * @param work that begins; undefined when it ends
    */
@@ -289,7 +332,8 @@ export class InvocationMeter implements JournalMeter {
 
   #endExempt(saved: Exemption): void {
     const { meters } = this.#instance
-    // Rows that were read meanwhile have raised the budget and the running meter by `more` (`receive`). The work's allowances are charged only beyond that.
+    // Rows that were read meanwhile have raised the budget and the running meter by `more`
+    // (`receive`). The work's allowances are charged only beyond that.
     const more = this.#budget().steps - saved.budget
     const taken = saved.allowed.steps + more - meters.steps.value
     const instructions = saved.allowed.instructions - meters.instructions.value
@@ -301,13 +345,17 @@ export class InvocationMeter implements JournalMeter {
         steps: loads.steps + taken - more
       }
     this.#saved = undefined
-    // Restores the handler's meters as if it had paid for the work's steps. The refund then moves those to `#loading`.
+    // Restores the handler's meters as if it had paid for the work's steps. The refund then moves
+    // those to `#loading`.
     meters.instructions.value = saved.instructions
     meters.steps.value = saved.steps + more - taken
     this.refund(taken)
   }
 
-  /** The steps left in the slice, which is the part of a workflow's journal that one event processes (REPLAY, in ../limits.ts). */
+  /**
+   * The steps left in the slice, which is the part of a workflow's journal that one event processes
+   * (REPLAY, in ../limits.ts).
+   */
   get sliceSteps(): number {
     const { instructions, steps, memoryBytes } = this.#spentSoFar()
     // Without the heap, the next event would begin the replay again, and end at the same entry.
@@ -315,8 +363,9 @@ export class InvocationMeter implements JournalMeter {
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
   }
 
-  // Undefined unless the turn (turns.ts) should pause now. Otherwise its steps so far, including the `earlier` ones of previous events. A turn that has
-  // taken too many may no longer pause, so it runs into the limits of its event, and fails.
+  // Undefined unless the turn (turns.ts) should pause now. Otherwise its steps so far, including
+  // the `earlier` ones of previous events. A turn that has taken too many may no longer pause, so
+  // it runs into the limits of its event, and fails.
   stepsAtPause(earlier: number): number | undefined {
     const { isDeployed, steps: limit, memoryBytes } = this.#usualLimits
     const { meters } = this.#instance
@@ -333,7 +382,10 @@ export class InvocationMeter implements JournalMeter {
     return this.#instance.meters.heapTop.value <= CACHES.highestAddress
   }
 
-  /** Raises the budgets for the next entry of the journal. Repeated calls cannot raise them without bound, because they stop when the slice is over. */
+  /**
+   * Raises the budgets for the next entry of the journal. Repeated calls cannot raise them without
+   * bound, because they stop when the slice is over.
+   */
   beginEntry(isReplay: boolean): boolean {
     if (this.#limits.isDeployed !== true || this.#saved !== undefined || this.sliceSteps <= 0)
       return false
@@ -376,13 +428,16 @@ export class InvocationMeter implements JournalMeter {
     this.#enter('outcome')
     const held = this.#instance.meters.memory.value
     const live = Math.max(0, held - this.#base)
-    // The serialiser holds several copies of the output while it works, and one string may be referenced from many places.
+    // The serialiser holds several copies of the output while it works, and one string may be
+    // referenced from many places.
     const memory = held + 4 * live + 8 * this.#limits.stateBytes + 65_536
     const { instructions, steps, stepsPerHeapByte, stackBytes } = this.#overheads.outcome
     this.#arm(instructions, steps + stepsPerHeapByte * live, memory, stackBytes)
   }
 
-  /** The handler has finished or was stopped. Describing the failure has a small budget of its own. */
+  /**
+   * The handler has finished or was stopped. Describing the failure has a small budget of its own.
+   */
   beginDescription(): void {
     const { meters } = this.#instance
     if (this.#phase === 'handler') this.#recordUsage()
@@ -492,7 +547,8 @@ export class InvocationMeter implements JournalMeter {
     }
   }
 
-  // A large module adds an allowance only if the caller has raised `loadMemoryBytes` for libraries. So the default limits still bound an event's time.
+  // A large module adds an allowance only if the caller has raised `loadMemoryBytes` for libraries.
+  // So the default limits still bound an event's time.
   get #extra(): number {
     const hasRoom = this.#limits.loadMemoryBytes > DEFAULT_LIMITS.loadMemoryBytes
     return extraFor(this.#input, hasRoom ? this.moduleBytes : 0)
@@ -512,7 +568,9 @@ export class InvocationMeter implements JournalMeter {
   }
 }
 
-/** The serialiser hit its recursion limit, which is far beyond the nesting that a value may have. */
+/**
+ * The serialiser hit its recursion limit, which is far beyond the nesting that a value may have.
+ */
 function tooDeep(handler: string): InvocationError {
   return {
     ...invalidValue(`what ${handler} left is nested more than ${VALUE_DEPTH} levels deep`),

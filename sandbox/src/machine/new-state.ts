@@ -1,10 +1,12 @@
-// Checks the state that onPut, onUpdate or onUpgrade leaves for two mistakes that would silently lose data:
+// Checks the state that onPut, onUpdate or onUpgrade leaves for two mistakes that would silently
+// lose data:
 //
 //   return { ok: true }          is meant as a reply, but replaces the whole state
 //   this.name = previous.name    clears a declared property if the value is undefined
 //
-// It reads the heap, so none of the object's code runs. Only a compiled class knows which of its fields are
-// declared, so it checks its onPut and onUpgrade itself (packages/ordered/aso/src/guest).
+// It reads the heap, so none of the object's code runs. Only a compiled class knows which of its
+// fields are declared, so it checks its onPut and onUpgrade itself
+// (packages/ordered/aso/src/guest).
 import { ValueReader } from '../values/decode.ts'
 import { isPlainObject } from '../values/value.ts'
 import type { Running } from './chains.ts'
@@ -57,7 +59,8 @@ function mustStay(heap: Heap, { program, request, self, object, event }: Running
   if (request.type === 'update') return held
   if (program.isClass) return []
   const isDeclared = (name: string) => Object.hasOwn(program.data, name)
-  // onPut may drop undeclared properties of its creator's value, and onUpgrade those of earlier code.
+  // onPut may drop undeclared properties of its creator's value, and onUpgrade those of earlier
+  // code.
   if (request.type === 'put') {
     const given = new ValueReader(object).next('the state') as object
     return held.filter((name) => isDeclared(name) || !Object.hasOwn(given, name))

@@ -1,5 +1,6 @@
-// The requests, replies and error codes of the machine, which runs handlers in one interpreter (machine.ts). Unlike the sandbox's public
-// types (../contract.ts), they hold encoded messages instead of values.
+// The requests, replies and error codes of the machine, which runs handlers in one interpreter
+// (machine.ts). Unlike the sandbox's public types (../contract.ts), they hold encoded messages
+// instead of values.
 import type { CacheReply, CacheRequest } from '../cache/kept-heap.ts'
 import type { Limits, RunLimits } from '../limits.ts'
 import type { RowChannel, RowExchange } from '../rows.ts'
@@ -96,13 +97,19 @@ export type ErrorCode = keyof typeof SANDBOX_ERRORS
 
 /** Why an invocation failed. The record it worked on stays as it was. */
 export interface InvocationError {
-  /** LOCAL_WITHHELD only reaches the caller that set `withholdLocal`. Clients never see it. VALUE_TOO_LARGE is the codec's, in a batch. */
+  /**
+   * LOCAL_WITHHELD only reaches the caller that set `withholdLocal`. Clients never see it.
+   * VALUE_TOO_LARGE is the codec's, in a batch.
+   */
   readonly code: ErrorCode | 'LOCAL_WITHHELD' | 'VALUE_TOO_LARGE' | 'ROWS_EXCEEDED'
   /** Says what happened, with numbers, and what to do. */
   readonly message: string
   /** The name of the handler that has failed, if one was running. */
   readonly handler?: string
-  /** The `code` of the error that was thrown, if it has one: at most 64 capitals, digits and underscores. */
+  /**
+   * The `code` of the error that was thrown, if it has one: at most 64 capitals, digits and
+   * underscores.
+   */
   readonly thrown?: string
   /** The `message` of the error that was thrown. */
   readonly thrownMessage?: string
@@ -129,9 +136,15 @@ export interface Usage {
   readonly steps: number
   /** The handler's peak heap use in bytes, excluding the object's code and its input. */
   readonly memory: number
-  /** The number that was added to both limits, of memory and of steps, because the input or the module is large. Absent if zero. */
+  /**
+   * The number that was added to both limits, of memory and of steps, because the input or the
+   * module is large. Absent if zero.
+   */
   readonly extra?: number
-  /** Native steps that reading a large input took. They count against no limit. Absent for a small input. */
+  /**
+   * Native steps that reading a large input took. They count against no limit. Absent for a small
+   * input.
+   */
   readonly loading?: number
   /** Wall-clock time inside the worker. The only number that is not reproducible. */
   readonly microseconds: number
@@ -140,7 +153,9 @@ export interface Usage {
 /** The deterministic part of the usage. */
 export type Used = Pick<Usage, 'instructions' | 'steps' | 'memory'>
 
-/** `keep`: the event takes effect, with whatever its handler has changed. `refuse`: nothing changes. */
+/**
+ * `keep`: the event takes effect, with whatever its handler has changed. `refuse`: nothing changes.
+ */
 export type Decision = 'keep' | 'refuse'
 
 /** `resume` continues a suspended handler. `drop` discards one. */
@@ -148,17 +163,26 @@ export type RequestType = EventType | 'resume' | 'drop'
 
 export interface MachineRequest {
   readonly code: string
-  /** The code's SHA-256, which is the key of its cached image: a snapshot of the heap after the code was loaded. */
+  /**
+   * The code's SHA-256, which is the key of its cached image: a snapshot of the heap after the code
+   * was loaded.
+   */
   readonly hash: string
   readonly type: RequestType
-  /** The id under which the handler is stored if it is suspended, or the id of the handler to resume or drop. */
+  /**
+   * The id under which the handler is stored if it is suspended, or the id of the handler to resume
+   * or drop.
+   */
   readonly chain: number
   /**
-   * The messages of the object, the event and the coordinates (frame.ts). Valid only while the machine runs the request: the buffer is
-   * reused, so copy anything that must outlive it.
+   * The messages of the object, the event and the coordinates (frame.ts). Valid only while the
+   * machine runs the request: the buffer is reused, so copy anything that must outlive it.
    */
   readonly frame: Uint8Array
-  /** Encodes the network coordinates of the node and the caller, and the seed for `crypto`, when the handler asks for them. Undefined if they are in the frame. */
+  /**
+   * Encodes the network coordinates of the node and the caller, and the seed for `crypto`, when the
+   * handler asks for them. Undefined if they are in the frame.
+   */
   readonly coordinates?: (() => Uint8Array) | undefined
   /** Undefined if the invocation has no rows. */
   readonly rows?: RowChannel | undefined
@@ -167,7 +191,10 @@ export interface MachineRequest {
   /** A 64-bit hash of the event's seed, for `Math.random`. */
   readonly seed: bigint
   readonly limits: RunLimits
-  /** The address of the event's caller. It is not sent to workers. ../pool/lanes.ts uses it to share the workers for long runs fairly. */
+  /**
+   * The address of the event's caller. It is not sent to workers. ../pool/lanes.ts uses it to share
+   * the workers for long runs fairly.
+   */
   readonly address?: string | undefined
   /** Set if the event runs on a heap that its object keeps. */
   readonly cache?: CacheRequest | undefined
@@ -175,7 +202,10 @@ export interface MachineRequest {
   readonly isStored?: boolean
   /** See `Batch.boxesKeys` in ../contract.ts. */
   readonly boxesKeys?: boolean
-  /** Further events of the object, which a worker may run in the same job (in-turn.ts). Their frames have no state. */
+  /**
+   * Further events of the object, which a worker may run in the same job (in-turn.ts). Their frames
+   * have no state.
+   */
   readonly following?: readonly FollowingEvent[] | undefined
 }
 
@@ -188,13 +218,22 @@ export type MachineReply =
       readonly ok: true
       /** `wait`: the handler is suspended, and the frame holds its host calls. */
       readonly decision: Decision | 'wait'
-      /** Three messages (frame.ts): the state, empty if unchanged; `local`, reply and actions; and their copies. Undefined if no handler ran and nothing changed. */
+      /**
+       * Three messages (frame.ts): the state, empty if unchanged; `local`, reply and actions; and
+       * their copies. Undefined if no handler ran and nothing changed.
+       */
       readonly frame: Uint8Array | undefined
       readonly stateChanged: boolean
-      /** The changed state in CBOR, in memory of its own, if the request has `isStored` and ../translation/ supports the state. */
+      /**
+       * The changed state in CBOR, in memory of its own, if the request has `isStored` and
+       * ../translation/ supports the state.
+       */
       readonly stored?: Uint8Array | undefined
       readonly localChanged: boolean
-      /** Whether the handler read neither the clock nor coordinates, drew no random number and made no host call. */
+      /**
+       * Whether the handler read neither the clock nor coordinates, drew no random number and made
+       * no host call.
+       */
       readonly repeatable: boolean
       /** Whether the handler made a host call, and read the clock. */
       readonly hasReadClock?: boolean | undefined

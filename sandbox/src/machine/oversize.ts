@@ -1,5 +1,7 @@
-// Refuses a handler's output that is too large, in the thread that ran the handler. The caller's thread serves all objects, and learns the size of a value
-// only by decoding it (../reply.ts). That could take seconds: a few objects that are referenced many times ("shared parts") can expand to millions.
+// Refuses a handler's output that is too large, in the thread that ran the handler. The caller's
+// thread serves all objects, and learns the size of a value only by decoding it (../reply.ts). That
+// could take seconds: a few objects that are referenced many times ("shared parts") can expand to
+// millions.
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS, type RunLimits } from '../limits.ts'
 import { expandedSizes } from '../values/expansion.ts'
 import type { Outline } from '../values/outline.ts'
@@ -11,7 +13,8 @@ import { AttemptEnded, type Instance } from './instance.ts'
 const SMALL_BYTES = 65_536
 
 /**
- * Checks only against the highest possible limit. An item may exceed a lower one if the state did so before, which only the caller's thread knows.
+ * Checks only against the highest possible limit. An item may exceed a lower one if the state did
+ * so before, which only the caller's thread knows.
  *
  * @param names what the items are called
  * @throws InvocationFailure STATE_TOO_LARGE, or AttemptEnded if an item is too large for an attempt

@@ -1,12 +1,14 @@
-// Prepares the interpreter's heap for a handler: the object's code (its program), its state, and the event. An image is a snapshot of the
-// heap (image.ts). There are three ways to a heap with the state:
+// Prepares the interpreter's heap for a handler: the object's code (its program), its state, and
+// the event. An image is a snapshot of the heap (image.ts). There are three ways to a heap with the
+// state:
 //
 //   restore the image that has the state ──────────────────────┐
 //   restore the program's image ─────────────────► read state ─┼─► read event ─► ready
 //   continue in the object's own heap ───────────► read state ─┘
 //
-// The first two lead to the same bytes in the heap, so the handler cannot tell them apart. The third is for an object that uses `comet.cached`: its
-// heap outlives its events (../cache/keeper.ts), so it is never restored from an image.
+// The first two lead to the same bytes in the heap, so the handler cannot tell them apart. The
+// third is for an object that uses `comet.cached`: its heap outlives its events
+// (../cache/keeper.ts), so it is never restored from an image.
 import { HEAPS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
 import { mayHaveMarks } from '../values/outline.ts'
@@ -26,12 +28,17 @@ import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
 import { NOT_FOUND, type States } from './states.ts'
 
-/** Pointers to what a handler is called with: its `this`, which is the state, and its two arguments. */
+/**
+ * Pointers to what a handler is called with: its `this`, which is the state, and its two arguments.
+ */
 export interface Ready {
   readonly self: Pointer
   readonly first: Pointer
   readonly second: Pointer
-  /** The state's footprint, if it is known to match the image: the indices of the heap words that hold it (footprint.ts). */
+  /**
+   * The state's footprint, if it is known to match the image: the indices of the heap words that
+   * hold it (footprint.ts).
+   */
   readonly words: Int32Array | undefined
 }
 
@@ -49,7 +56,8 @@ export class Preparation {
   /**
    * @param object the encoded object
    * @param event the encoded event
-   * @param ownHeapBytes the allocated bytes of the object's own heap, if that is in the memory already
+   * @param ownHeapBytes the allocated bytes of the object's own heap, if that is in the memory
+   *   already
    */
   prepare(
     program: Program,
@@ -95,7 +103,8 @@ export class Preparation {
     }
   }
 
-  // Caches the current heap, which holds the state and no event yet. The footprint is trusted only if it reads back as the original value.
+  // Caches the current heap, which holds the state and no event yet. The footprint is trusted only
+  // if it reads back as the original value.
   #cacheImage(program: Program, object: Uint8Array, self: Pointer, steps: number): void {
     const image = this.#images.capture(program.image)
     const found = footprint(this.#interpreter, self)
@@ -106,9 +115,10 @@ export class Preparation {
 }
 
 /**
- * Whether the run would have the same outcome at any time, with any seed, and with any coordinates. The host supplies the time and
- * coordinates, so it knows whether the handler read them. Each random number advances the generator's state, which no program can rewind
- * and which repeats only after 2⁶⁴ − 1 numbers.
+ * Whether the run would have the same outcome at any time, with any seed, and with any coordinates.
+ * The host supplies the time and coordinates, so it knows whether the handler read them. Each
+ * random number advances the generator's state, which no program can rewind and which repeats only
+ * after 2⁶⁴ − 1 numbers.
  */
 export function isRepeatable(
   { instance: { host, view }, randomAt }: Interpreter,

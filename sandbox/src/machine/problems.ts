@@ -1,4 +1,5 @@
-// Explains which part of a handler's output cannot be stored, such as a RegExp or NaN. This runs only when the event is about to fail.
+// Explains which part of a handler's output cannot be stored, such as a RegExp or NaN. This runs
+// only when the event is about to fail.
 import { ValueReader } from '../values/decode.ts'
 import { encodeItems } from '../values/encode.ts'
 import { SizeError, ValueError } from '../values/value.ts'
@@ -9,7 +10,8 @@ import { InvocationFailure } from './outcome.ts'
 import { readTexts } from './running.ts'
 
 /**
- * Fails the event, and names the part that is not a value. The bootstrap's traversal finds objects of unsupported kinds, with a budget of its own.
+ * Fails the event, and names the part that is not a value. The bootstrap's traversal finds objects
+ * of unsupported kinds, with a budget of its own.
  *
  * @param items an array in the heap
  * @param bytes what the serialiser has made of it; undefined if it has failed

@@ -1,8 +1,9 @@
-// Loads an object's code: evaluates the module in a fresh heap, splits its default export into data and methods, and takes a snapshot of
-// the heap (an image). The result is called a program.
+// Loads an object's code: evaluates the module in a fresh heap, splits its default export into data
+// and methods, and takes a snapshot of the heap (an image). The result is called a program.
 //
-// Loading has budgets of its own, so it does not count for the handler. What it used is stored with the image and checked against the
-// limits of each invocation. So it does not matter which invocation loaded the code.
+// Loading has budgets of its own, so it does not count for the handler. What it used is stored with
+// the image and checked against the limits of each invocation. So it does not matter which
+// invocation loaded the code.
 import { hasWorkflowMarks, isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
@@ -40,20 +41,32 @@ export interface Program {
   readonly data: PlainObject
   /** Why that data cannot be stored, if an instance in it would lose its private fields. */
   readonly lossInData: string | undefined
-  /** The author's static fields and module variables. A workflow may change them, because its replay changes them again. */
+  /**
+   * The author's static fields and module variables. A workflow may change them, because its replay
+   * changes them again.
+   */
   readonly variables: Variables | undefined
   /** The memory that the program takes in a cache. */
   readonly bytes: number
-  /** Whether the program is a class that has asked for the stricter rules of losses.ts and rejections.ts. */
+  /**
+   * Whether the program is a class that has asked for the stricter rules of losses.ts and
+   * rejections.ts.
+   */
   readonly isStrict: boolean
-  /** Only the events of a class fail on an unhandled rejection. Stored objects without one may rely on ignoring it. */
+  /**
+   * Only the events of a class fail on an unhandled rejection. Stored objects without one may rely
+   * on ignoring it.
+   */
   readonly isClass: boolean
   /** Whether the program is a workflow. */
   readonly isRun: boolean
   /** Only the code of a workflow is kept, for the source map of its stacks. */
   readonly code: string | undefined
   readonly hasStandardStreams: boolean
-  /** Whether it is a workflow with calls that the bundler has inserted, which need higher limits (`withRoomForMarks` in ../limits.ts). */
+  /**
+   * Whether it is a workflow with calls that the bundler has inserted, which need higher limits
+   * (`withRoomForMarks` in ../limits.ts).
+   */
   readonly hasMarks: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
@@ -61,8 +74,9 @@ export interface Program {
 }
 
 /**
- * A module that fails because `crdt` is not defined is loaded again, with that global. No other code gets it, so code for releases without it keeps its
- * meaning. Loading is deterministic, so all nodes decide alike.
+ * A module that fails because `crdt` is not defined is loaded again, with that global. No other
+ * code gets it, so code for releases without it keeps its meaning. Loading is deterministic, so all
+ * nodes decide alike.
  * @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading
  */
 export function loadProgram(
@@ -109,11 +123,13 @@ function loadWith(
   const { instance } = interpreter
   const { meters } = instance
   const { hasStandardStreams } = globals
-  // Compiling the streams library takes 20 ms, which is too long for an attempt: a short run in the caller's thread. A worker then runs the event instead.
+  // Compiling the streams library takes 20 ms, which is too long for an attempt: a short run in the
+  // caller's thread. A worker then runs the event instead.
   if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
   images.restore(images.base)
   instance.host.handler = undefined
-  // New host functions have paid for no Intl formatters yet, so each load pays for its own, as each event does.
+  // New host functions have paid for no Intl formatters yet, so each load pays for its own, as each
+  // event does.
   instance.host.compute = hostFunctions(interpreter)
   guardLocales(interpreter, code)
   provideGlobals(interpreter, globals)
@@ -161,8 +177,9 @@ function loadWith(
 
 let nextNumber = 1
 
-// Makes `toLocale…` and `localeCompare` refuse locales that they would ignore. Such a guard costs instructions on each call, and a sort makes thousands of
-// calls. So only code that may pass a locale gets one.
+// Makes `toLocale…` and `localeCompare` refuse locales that they would ignore. Such a guard costs
+// instructions on each call, and a sort makes thousands of calls. So only code that may pass a
+// locale gets one.
 function guardLocales(interpreter: Interpreter, code: string): void {
   const { bootstrap, instance } = interpreter
   disarm(instance)
@@ -227,7 +244,10 @@ function placeOfTrap(interpreter: Interpreter, budget: Budget): Partial<Invocati
   return { stack, ...position(stack) }
 }
 
-/** Returns the array `[[data, names of handlers], the default export, handlers…]` (`adopt`, in bootstrap.ts). Its first item is called the head. */
+/**
+ * Returns the array `[[data, names of handlers], the default export, handlers…]` (`adopt`, in
+ * bootstrap.ts). Its first item is called the head.
+ */
 function evaluateAndAdopt(interpreter: Interpreter, code: string, { hasCrdt }: Globals): Pointer {
   const namespace = settle(interpreter, evaluateModule(interpreter, code))
   if (namespace.state === 'pending')
@@ -261,7 +281,8 @@ function invalid(message: string, place?: Partial<InvocationError>): InvocationF
   })
 }
 
-// Serialises the head, `[data, names of handlers]`. It runs under the load budget, because the interpreter iterates even a very long sparse array.
+// Serialises the head, `[data, names of handlers]`. It runs under the load budget, because the
+// interpreter iterates even a very long sparse array.
 function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   const { instance, context } = interpreter
   const head = instance.native.getIndex(context, adopted, 0)
@@ -299,8 +320,8 @@ function describeProgram(
     handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)])
   )
   const exported = native.getIndex(context, adopted, 1)
-  // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying, and so does a Proxy,
-  // whose traps would run the object's code.
+  // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a
+  // literal skip this copying, and so does a Proxy, whose traps would run the object's code.
   const object = heap.objectAt(exported)
   const isBound =
     !EXPORTS_A_LITERAL.test(code) &&
@@ -321,7 +342,8 @@ function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } 
     const reader = new ValueReader(bytes)
     if (reader.length === 1)
       throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
-    // Repeated names and shared parts count each time. The expanded data may be as large as a state, or four times the size of its message.
+    // Repeated names and shared parts count each time. The expanded data may be as large as a
+    // state, or four times the size of its message.
     const expanded = Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
     const maxBytes = Math.min(expanded, MAXIMAL_LIMITS.stateBytes)
     const data = reader.next('the default export', maxBytes) as PlainObject

@@ -1,5 +1,6 @@
-// LRU cache of programs: the code of objects, loaded into a snapshot of the interpreter's heap (program.ts). Load errors are cached too,
-// because parsing invalid code can use up the whole load budget.
+// LRU cache of programs: the code of objects, loaded into a snapshot of the interpreter's heap
+// (program.ts). Load errors are cached too, because parsing invalid code can use up the whole load
+// budget.
 import { LruMap } from '@halley/model'
 import { type Limits, SANDBOX_LIMITS } from '../limits.ts'
 import { formatNumber } from './exhaustion.ts'
@@ -38,7 +39,10 @@ export class Programs {
     this.#evicted = evicted
   }
 
-  /** The request's program; loaded on a cache miss. @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading */
+  /**
+   * The request's program; loaded on a cache miss.
+   * @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading
+   */
   get({ hash, code, limits }: MachineRequest): Program {
     const known = this.#programs.peek(hash)
     checkSource(known?.sourceBytes ?? Buffer.byteLength(code), limits)
@@ -47,7 +51,8 @@ export class Programs {
     return this.#programs.get(hash)!
   }
 
-  // Loads under exactly these limits, even if the code was loaded under others before, so the result is independent of earlier requests.
+  // Loads under exactly these limits, even if the code was loaded under others before, so the
+  // result is independent of earlier requests.
   #load(hash: string, code: string, limits: Limits, isKept: boolean): void {
     const key = `${hash} ${limits.loadInstructions} ${limits.loadSteps} ${limits.loadMemoryBytes} ${limits.stackBytes}`
     const result = this.#loadResults.peek(key)

@@ -1,8 +1,10 @@
-// Tracks the rejected promises of one run of a class's handler that nothing has handled so far, through QuickJS's rejection tracker. If one is left
-// when the handler ends, the event fails with its reason. Otherwise an error behind a forgotten `await` would commit half of the work.
+// Tracks the rejected promises of one run of a class's handler that nothing has handled so far,
+// through QuickJS's rejection tracker. If one is left when the handler ends, the event fails with
+// its reason. Otherwise an error behind a forgotten `await` would commit half of the work.
 //
-// Two cases are only warnings: the failure of a host call that the handler did not await, unless the call is a read, and any rejection in a class that is
-// not strict. A workflow collects its rejections after each input, and only logs them.
+// Two cases are only warnings: the failure of a host call that the handler did not await, unless
+// the call is a read, and any rejection in a class that is not strict. A workflow collects its
+// rejections after each input, and only logs them.
 import { spend } from './host-functions.ts'
 import { type Interpreter, type Pointer, release } from './interpreter.ts'
 import { PROPERTY_STEPS } from './losses.ts'
@@ -12,7 +14,10 @@ import { position } from './running.ts'
 const TAKEN = 8
 
 export class Rejections {
-  /** A reference to each promise, by its address, the oldest first. It keeps the reason alive, and the address from being used again. */
+  /**
+   * A reference to each promise, by its address, the oldest first. It keeps the reason alive, and
+   * the address from being used again.
+   */
   readonly #unhandled = new Map<number, Pointer>()
 
   /** @param promise a JavaScript value, whose lower half is the address */
@@ -31,7 +36,10 @@ export class Rejections {
     this.#unhandled.set(address, instance.native.duplicate(context, argumentsAt))
   }
 
-  /** For a workflow: forgets all rejections, and returns the first few messages. The errors of a cancellation are expected, and left out. */
+  /**
+   * For a workflow: forgets all rejections, and returns the first few messages. The errors of a
+   * cancellation are expected, and left out.
+   */
   take(interpreter: Interpreter): string[] {
     const { instance, context } = interpreter
     const messages: string[] = []
@@ -47,7 +55,10 @@ export class Rejections {
     return messages
   }
 
-  /** The reason of the first unhandled rejection that fails the event. If there is none, adds a warning of the first that does not. */
+  /**
+   * The reason of the first unhandled rejection that fails the event. If there is none, adds a
+   * warning of the first that does not.
+   */
   fatalReason(
     interpreter: Interpreter,
     isStrict: boolean,
@@ -58,7 +69,8 @@ export class Rejections {
     for (const promise of this.#unhandled.values()) {
       const reason = instance.native.promiseResult(context, promise)
       const { message = 'an error', code, stack } = textsOf(interpreter, reason)
-      // The error of a host call is made by the bootstrap, with none of the object's functions on the stack.
+      // The error of a host call is made by the bootstrap, with none of the object's functions on
+      // the stack.
       const isOfHostCall =
         instance.host.asked > 0 && code && stack !== undefined && !position(stack)
       if (isStrict && !isOfHostCall) return reason

@@ -1,11 +1,15 @@
-// Collects a handler's output from the interpreter's heap: the replicated state, the replica's own state (`local`), the reply, and the
-// actions such as setting a timer. It returns them encoded (../values/format.ts), and reports whether the two states have changed.
+// Collects a handler's output from the interpreter's heap: the replicated state, the replica's own
+// state (`local`), the reply, and the actions such as setting a timer. It returns them encoded
+// (../values/format.ts), and reports whether the two states have changed.
 //
-// The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
-// nor serialising calls anything that the object could have replaced.
-// A message is an encoded array, and its outline has the offsets of its items. The output is a frame of three messages (frame.ts): [state], which is empty if
-// unchanged; [local, reply, actions, data of comet.answer]; and the copies of data that these refer to. The input messages `object` and `event` begin with the
-// former state and the former `local`. A "loss" is an instance of a JavaScript class that serialising would damage, as by dropping its methods (losses.ts).
+// The interpreter serialises them natively, and the host checks the bytes in one pass. None of the
+// object's code runs: neither collecting nor serialising calls anything that the object could have
+// replaced.
+// A message is an encoded array, and its outline has the offsets of its items. The output is a
+// frame of three messages (frame.ts): [state], which is empty if unchanged; [local, reply, actions,
+// data of comet.answer]; and the copies of data that these refer to. The input messages `object`
+// and `event` begin with the former state and the former `local`. A "loss" is an instance of a
+// JavaScript class that serialising would damage, as by dropping its methods (losses.ts).
 import { areSameRuns, type Mutable } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { ValueReader } from '../values/decode.ts'
@@ -59,7 +63,10 @@ export function results(
   return part
 }
 
-/** The state in its stored form, as the only item of an array. @throws InvocationFailure if it has a name that only a private field may have */
+/**
+ * The state in its stored form, as the only item of an array.
+ * @throws InvocationFailure if it has a name that only a private field may have
+ */
 function wrapped(
   interpreter: Interpreter,
   meter: InvocationMeter,
@@ -95,7 +102,10 @@ export function partOf(
   }
 }
 
-/** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
+/**
+ * Encodes the host calls that the handler has made since this was last called.
+ * @throws InvocationFailure
+ */
 export function requests(
   interpreter: Interpreter,
   meter: InvocationMeter,
@@ -120,7 +130,9 @@ const STATE_NAMES = ['the state']
 const REST_NAMES = ['local', 'the reply', 'the actions', 'the reply']
 const CALL_NAMES = Array.from({ length: MAX_ACTIONS }, (_, index) => `call ${index + 1}`)
 
-/** Serialises and checks the parts of a handler's output. Each method takes an array in the heap. */
+/**
+ * Serialises and checks the parts of a handler's output. Each method takes an array in the heap.
+ */
 class Writer {
   /** The changed state in CBOR, if `state` has translated it. */
   stored: Uint8Array | undefined
@@ -136,13 +148,18 @@ class Writer {
     this.#strictness = strictnessOf(running)
   }
 
-  /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
+  /**
+   * The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if
+   * only the code's initial data.
+   */
   state(state: Pointer, object: Uint8Array): Uint8Array {
-    // An instance may have the same bytes as the plain object that it has replaced, so losses are checked first.
+    // An instance may have the same bytes as the plain object that it has replaced, so losses are
+    // checked first.
     const bytes = this.#withoutLosses(state, this.#serialised(state, STATE_NAMES), STATE)
     const created = CREATING_EVENTS.has(this.#running.request.type)
     if (hasSameFirstItem(object, bytes)) return created ? bytes : NO_BYTES
-    // `isStored`: the node wants the state in CBOR too. The translation checks it on the way. It gives up on an unusual state, which is checked below.
+    // `isStored`: the node wants the state in CBOR too. The translation checks it on the way. It
+    // gives up on an unusual state, which is checked below.
     const { isStored, limits } = this.#running.request
     const translated = isStored ? toCbor(bytes, limits.stateBytes) : undefined
     if (translated !== undefined) {
@@ -195,8 +212,9 @@ class Writer {
 }
 
 /**
- * Whether the first items of two messages are identical, in their bytes and property names. Both messages hold arrays of fewer than 128
- * items. Names are numbered in order of first use, so the first item's names come first.
+ * Whether the first items of two messages are identical, in their bytes and property names. Both
+ * messages hold arrays of fewer than 128 items. Names are numbered in order of first use, so the
+ * first item's names come first.
  *
  * @param after the bytes suffice for a message with only one item; any other needs its outline
  */
@@ -225,8 +243,9 @@ export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array
 const HEAD = 2
 
 /**
- * Whether the state has changed, if its bytes differ. The object may have written a number in another form, or set a property to
- * undefined. Comparing the values avoids a needless quorum write. For `local` a false alarm costs little, so its bytes decide.
+ * Whether the state has changed, if its bytes differ. The object may have written a number in
+ * another form, or set a property to undefined. Comparing the values avoids a needless quorum
+ * write. For `local` a false alarm costs little, so its bytes decide.
  *
  * @throws ValueError when what the object left is not a value
  */
@@ -234,7 +253,8 @@ function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
   const reader = new ValueReader(before)
   const former = reader.next('the state')!
   try {
-    // Shared parts may expand exponentially. Properties that are undefined count while reading, but are no part of the value.
+    // Shared parts may expand exponentially. Properties that are undefined count while reading, but
+    // are no part of the value.
     return !sameValue(
       former,
       new ValueReader(after).next('the state', reader.spent + after.length)!

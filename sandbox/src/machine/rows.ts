@@ -1,5 +1,6 @@
-// The interpreter's side of `comet.rows`: checks a handler's arguments, charges steps, and puts the rows that it reads into its heap. The rows themselves
-// are in the caller's thread (../rows.ts). Writes are buffered, and sent there with the next read or when the handler ends.
+// The interpreter's side of `comet.rows`: checks a handler's arguments, charges steps, and puts the
+// rows that it reads into its heap. The rows themselves are in the caller's thread (../rows.ts).
+// Writes are buffered, and sent there with the next read or when the handler ends.
 import type { RowRange } from '@halley/model'
 import { nearestName } from '@halley/model/spelling'
 import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
@@ -47,14 +48,20 @@ export class RowAccess {
   readonly #channel: RowChannel | undefined
   readonly #boxesKeys: boolean
   #unsent: RowWrite[] = []
-  /** The first exchange makes the caller's thread open the rows afresh, because an invocation may run again from its start. */
+  /**
+   * The first exchange makes the caller's thread open the rows afresh, because an invocation may
+   * run again from its start.
+   */
   #isFirst = true
   /** Whether the current call is for `Rows.room`. */
   #isOfRoom = false
   #calls = 0
   readonly #written = { rows: 0, bytes: 0 }
 
-  /** @param boxesKeys see `Batch.boxesKeys` in ../contract.ts @param maxBytes what the handler may write */
+  /**
+   * @param boxesKeys see `Batch.boxesKeys` in ../contract.ts
+   * @param maxBytes what the handler may write
+   */
   constructor(
     channel: RowChannel | undefined,
     boxesKeys = false,
@@ -65,14 +72,18 @@ export class RowAccess {
     this.#boxesKeys = boxesKeys
   }
 
-  /** The writes that have not been sent yet, for the reply of a finished handler. Undefined if the handler has used no rows. */
+  /**
+   * The writes that have not been sent yet, for the reply of a finished handler. Undefined if the
+   * handler has used no rows.
+   */
   get last(): RowExchange | undefined {
     return this.isUsed && this.#channel !== undefined ? this.#exchange() : undefined
   }
 
   /**
    * @param operands [method, the prefix of `within`, first argument, second argument]
-   * @param strictness decides whether a row that loses something in its serialisation is an error or a warning (losses.ts)
+   * @param strictness decides whether a row that loses something in its serialisation is an error
+   *   or a warning (losses.ts)
    * @returns [result], [error code, message], or 0 if an argument is not a value
    */
   call(
@@ -99,13 +110,16 @@ export class RowAccess {
       if (!(error instanceof RowError || error instanceof ValueError)) throw error
       found = [error instanceof RowError ? error.code : 'VALUE_INVALID', error.message]
     }
-    // A write gets back the steps for copying its row, up to a bound. The allowed number of writes would otherwise exceed the limit on steps.
+    // A write gets back the steps for copying its row, up to a bound. The allowed number of writes
+    // would otherwise exceed the limit on steps.
     if (this.#written.rows > written) meter.refund(Math.min(copying, FREE_COPY_STEPS))
     const message = encodeItems('a row', found, 2)
-    // An attempt runs in the caller's thread, under lower limits (../pool/attempts.ts). A large result is left to a worker.
+    // An attempt runs in the caller's thread, under lower limits (../pool/attempts.ts). A large
+    // result is left to a worker.
     if (interpreter.instance.host.attempted && message.length > ATTEMPT.limits.stateBytes)
       throw new AttemptEnded()
-    // Only a value that was read counts as input, which raises the handler's limits. An error or an empty result does not.
+    // Only a value that was read counts as input, which raises the handler's limits. An error or an
+    // empty result does not.
     if (found.length > 1 || found[0] === undefined) return deserialise(interpreter, message)
     return meter.receive(message, () => deserialise(interpreter, message))
   }

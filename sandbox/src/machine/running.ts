@@ -1,4 +1,5 @@
-// Runs the interpreter's pending promise jobs, and converts thrown values into errors with a message and a source position.
+// Runs the interpreter's pending promise jobs, and converts thrown values into errors with a
+// message and a source position.
 
 import { MODULE_NAME } from '../source-map.ts'
 import { ValueReader } from '../values/decode.ts'
@@ -41,7 +42,9 @@ export interface Description {
   readonly code: string
 }
 
-/** Describes a thrown value. The strings are built inside the interpreter, under the current budget. */
+/**
+ * Describes a thrown value. The strings are built inside the interpreter, under the current budget.
+ */
 export function describe(interpreter: Interpreter, thrown: Pointer): Description {
   const found = textsFrom(interpreter, interpreter.bootstrap.describe, [thrown])
   const [name = '', message = UNREADABLE, stack = '', code = ''] = found
@@ -59,16 +62,19 @@ const CODE = /^[A-Z][A-Z0-9_]{0,63}$/
 const UNREADABLE = 'something that could not be described'
 
 /**
- * The stack trace at the moment a budget ran out. The frames are still on the C stack, so the interpreter can be called once more. Its heap
- * may be inconsistent, so any failure just means that there is no trace.
+ * The stack trace at the moment a budget ran out. The frames are still on the C stack, so the
+ * interpreter can be called once more. Its heap may be inconsistent, so any failure just means that
+ * there is no trace.
  *
- * @param atProgramCounter whether it stopped between two instructions, in which case the meter has the position
+ * @param atProgramCounter whether it stopped between two instructions, in which case the meter has
+ *   the position
  */
 export function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean): string {
   const { instance, runtime, bootstrap, heap } = interpreter
   const frame = heap.word(runtime + CURRENT_FRAME)
   if (atProgramCounter && frame !== 0) {
-    // The frame's program counter points past the current instruction, and the interpreter only updates it on a call.
+    // The frame's program counter points past the current instruction, and the interpreter only
+    // updates it on a call.
     instance.setWord(frame + FRAME_PROGRAM_COUNTER, instance.meters.programCounter.value + 1)
   }
   const [stack = ''] = textsFrom(interpreter, bootstrap.stackAtTrap, [])
@@ -79,8 +85,9 @@ export function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean)
 const CURRENT_FRAME = 148
 const FRAME_PROGRAM_COUNTER = 28
 
-// Calls a bootstrap function that returns strings. The heap is restored before anything else runs, so it is harmless if the budget runs out
-// here, or if the interpreter crashes on its own inconsistent state.
+// Calls a bootstrap function that returns strings. The heap is restored before anything else runs,
+// so it is harmless if the budget runs out here, or if the interpreter crashes on its own
+// inconsistent state.
 function textsFrom(
   interpreter: Interpreter,
   target: Pointer,
@@ -89,7 +96,8 @@ function textsFrom(
   try {
     return readTexts(interpreter, call(interpreter, target, operands))
   } catch (stopped) {
-    // A trial run in the caller's thread has a smaller budget, and must not give a poorer description than a worker would. So it rethrows.
+    // A trial run in the caller's thread has a smaller budget, and must not give a poorer
+    // description than a worker would. So it rethrows.
     if (isCausedByProgram(stopped) && !interpreter.instance.host.attempted) return []
     throw stopped
   }
@@ -117,7 +125,10 @@ function ownLines(stack: string): string {
     .join('\n')
 }
 
-/** Reads an array of strings, truncating each. Returns none if `texts` is an exception, or cannot be serialised. */
+/**
+ * Reads an array of strings, truncating each. Returns none if `texts` is an exception, or cannot be
+ * serialised.
+ */
 export function readTexts(interpreter: Interpreter, texts: Pointer): string[] {
   if (thrownBy(interpreter, texts) !== 0) return []
   const bytes = serialise(interpreter, texts)
@@ -162,12 +173,16 @@ export function thrownError(
   }
 }
 
-// `fetch` stays undefined, and the error gets advice instead. A `fetch` that throws would mislead packages that test whether one exists.
+// `fetch` stays undefined, and the error gets advice instead. A `fetch` that throws would mislead
+// packages that test whether one exists.
 const NO_FETCH = "'fetch' is not defined"
 const FETCH_ADVICE =
   'a method is a transaction, and cannot wait for a response. Fetch in a workflow (docs/build/workflows.md)'
 
-/** Adds the source position to the error of a handler that exhausted a budget. The meters must be unchanged since the trap. */
+/**
+ * Adds the source position to the error of a handler that exhausted a budget. The meters must be
+ * unchanged since the trap.
+ */
 export function withPosition(
   interpreter: Interpreter,
   meter: InvocationMeter,

@@ -1,5 +1,5 @@
-// A self-test of the metering: when an interpreter starts, it first runs a program with a known cost. If it counts differently, it must not
-// run any handler.
+// A self-test of the metering: when an interpreter starts, it first runs a program with a known
+// cost. If it counts differently, it must not run any handler.
 import { DEFAULT_LIMITS } from '../limits.ts'
 import { encodeItems } from '../values/encode.ts'
 import { RewriteError } from '../wasm/errors.ts'

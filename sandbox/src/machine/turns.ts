@@ -1,9 +1,10 @@
-// Runs one turn of a workflow's function (../guest/workflows/inputs.js): all pending promise jobs, with the time and the seed of one entry of the run's
-// journal. A replay must look the same as the first run, so the stacks of errors leave out the frames of Halley's own code.
+// Runs one turn of a workflow's function (../guest/workflows/inputs.js): all pending promise jobs,
+// with the time and the seed of one entry of the run's journal. A replay must look the same as the
+// first run, so the stacks of errors leave out the frames of Halley's own code.
 //
-// Under revision 2 of the rules, a turn may be too long for one event (../old-data/marked-limits.ts). It then
-// pauses between two jobs. The other jobs stay queued in the kept heap, and the next event continues with
-// them, so the function notices nothing.
+// Under revision 2 of the rules, a turn may be too long for one event
+// (../old-data/marked-limits.ts). It then pauses between two jobs. The other jobs stay queued in
+// the kept heap, and the next event continues with them, so the function notices nothing.
 import { hash } from 'node:crypto'
 import { RULES } from '@halley/model'
 import { SourceMap } from '../source-map.ts'
@@ -78,7 +79,10 @@ export function runTurn(
   return { seed, random: instance.view.getBigUint64(randomAt, true), draws: turn.draws, steps }
 }
 
-/** The frames of the author's files and packages, at their places in the source, and those of the built-ins that they have called. */
+/**
+ * The frames of the author's files and packages, at their places in the source, and those of the
+ * built-ins that they have called.
+ */
 function authorsStack(frames: readonly string[], map: SourceMap | undefined): string {
   const kept: string[] = []
   let builtIns: string[] = []

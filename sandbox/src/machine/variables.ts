@@ -1,12 +1,16 @@
-// Finds changes to the static fields and module variables of the author's own files. Each event starts from the heap that loading left, so such a
-// change would be discarded. The machine fails the event instead.
+// Finds changes to the static fields and module variables of the author's own files. Each event
+// starts from the heap that loading left, so such a change would be discarded. The machine fails
+// the event instead.
 //
-// After loading, a walk starts at the author's functions (functions.ts). It follows their properties, which are the static fields, and the variables
-// that they have captured. It records the heap words of all that it reaches, which are called holders here. After an event, only the recorded words in
-// blocks that were written are compared (../wasm/marks.ts). None of the object's code runs, and its instructions stay the same.
+// After loading, a walk starts at the author's functions (functions.ts). It follows their
+// properties, which are the static fields, and the variables that they have captured. It records
+// the heap words of all that it reaches, which are called holders here. After an event, only the
+// recorded words in blocks that were written are compared (../wasm/marks.ts). None of the object's
+// code runs, and its instructions stay the same.
 //
-// Not watched are a variable that a package also uses, and an object with a method of a package or of Halley: they keep their own caches and counters.
-// Nor are weak collections, and hidden properties such as the `lastIndex` of a regular expression.
+// Not watched are a variable that a package also uses, and an object with a method of a package or
+// of Halley: they keep their own caches and counters. Nor are weak collections, and hidden
+// properties such as the `lastIndex` of a regular expression.
 import { MARKS } from '../wasm/marks.ts'
 import { Functions } from './functions.ts'
 import {
@@ -49,7 +53,8 @@ type Change = Pick<Holder, 'at' | 'name'>
 
 export const NO_SUSPECTS: Suspects = new Set()
 
-// Offsets in this build: a cell's pointer to its value, a generator's state and frame, and the parts of that frame.
+// Offsets in this build: a cell's pointer to its value, a generator's state and frame, and the
+// parts of that frame.
 const CELL_VALUE = 16
 const GENERATOR = { state: 0, frame: 4 } as const
 const FRAME = { function: 64, values: 72, position: 84, valuesEnd: 96 } as const
@@ -59,7 +64,10 @@ const BYTES = { holder: 128, block: 1_024 } as const
 
 const BLOCK_WORDS = MARKS.blockBytes / 4
 
-/** The recorded words in one block of the memory. For each word: its value after loading, and its holder. */
+/**
+ * The recorded words in one block of the memory. For each word: its value after loading, and its
+ * holder.
+ */
 interface Block {
   readonly values: number[]
   readonly holders: (Holder | undefined)[]
@@ -68,7 +76,10 @@ interface Block {
 export class Variables {
   readonly #interpreter: Interpreter
   readonly #blocks: ReadonlyMap<number, Block>
-  /** The dirty marks that cover these blocks, and the number of the block that the first mark belongs to. */
+  /**
+   * The dirty marks that cover these blocks, and the number of the block that the first mark
+   * belongs to.
+   */
   readonly #marks: Buffer
   readonly #first: number
   /** The memory that it takes in a cache. */
@@ -113,7 +124,10 @@ export class Variables {
     }
   }
 
-  /** The suspects that have changed. Words also differ when, for example, a property was added and deleted again. */
+  /**
+   * The suspects that have changed. Words also differ when, for example, a property was added and
+   * deleted again.
+   */
   changes(suspects: Suspects): Change[] {
     const { heap } = this.#interpreter
     const loaded: Read = (at) => this.#blocks.get(at >>> MARKS.shift)!.values[wordOf(at)]! >>> 0
@@ -130,8 +144,8 @@ export class Variables {
 }
 
 /**
- * The first change that would be discarded. A changed object that has become a part of what is stored does not count: it is a default value, as
- * after `this.settings = DEFAULTS`.
+ * The first change that would be discarded. A changed object that has become a part of what is
+ * stored does not count: it is a default value, as after `this.settings = DEFAULTS`.
  * @param stored the values that the event stores
  */
 export function firstDiscarded(
@@ -182,7 +196,8 @@ class Walk {
       holders[wordOf(at)] = holder
       return word
     }
-    // A word has one holder, so a shape that objects share must never change. The interpreter copies a shape with several references.
+    // A word has one holder, so a shape that objects share must never change. The interpreter
+    // copies a shape with several references.
     const shape = holder.isCell ? 0 : heap.word(holder.at + OBJECT.shape)
     if (shape !== 0 && heap.isShared(shape)) this.#pin(shape)
     for (const slot of slotsOf(heap, holder, record)) {
@@ -218,7 +233,10 @@ class Walk {
     this.holders.push(holder)
   }
 
-  /** Adds a reference, so that no event frees the memory and puts another value at the same address. The count is the first word. */
+  /**
+   * Adds a reference, so that no event frees the memory and puts another value at the same address.
+   * The count is the first word.
+   */
   #pin(at: number): void {
     if (at !== 0) this.#interpreter.instance.setWord(at, this.#heap.word(at) + 1)
   }
@@ -256,7 +274,8 @@ class Walk {
   #hasForeignMethod(object: number): boolean {
     const heap = this.#heap
     const methods = heap.methodsOf(object)
-    // Polyfills add methods to the prototypes of built-in classes, whose instances are the author's all the same.
+    // Polyfills add methods to the prototypes of built-in classes, whose instances are the author's
+    // all the same.
     if (methods.some(({ at, isConstructor }) => isConstructor && heap.classOf(at) === CLASS.native))
       return false
     if (this.#isForeign.get(heap.prototypeOf(object))) return true
@@ -294,7 +313,10 @@ function wordOf(at: number): number {
   return (at >>> 2) % BLOCK_WORDS
 }
 
-/** The contents of a holder. All words that can change are fetched through `read`, so equal words mean equal contents. */
+/**
+ * The contents of a holder. All words that can change are fetched through `read`, so equal words
+ * mean equal contents.
+ */
 function slotsOf(heap: Heap, { at, isCell }: Omit<Holder, 'name'>, read: Read): Slot[] {
   if (isCell) return [valueAt(read(at + CELL_VALUE), read)]
   const slots = internalSlotsOf(heap, at, read)

@@ -1,6 +1,7 @@
-// The limits of a stored workflow whose code has marks: calls that the bundlers of 0.4.0 to 0.9.0 inserted
-// for the rules of 0.4 (../guest/old-data/marked). Code that has fitted without marks must still fit. With
-// them, an `await` takes up to 18 times the steps, and a promise nearly four times the memory.
+// The limits of a stored workflow whose code has marks: calls that the bundlers of 0.4.0 to 0.9.0
+// inserted for the rules of 0.4 (../guest/old-data/marked). Code that has fitted without marks must
+// still fit. With them, an `await` takes up to 18 times the steps, and a promise nearly four times
+// the memory.
 import { HIGHEST_OBJECT_LIMITS, sandboxLimits } from '@halley/model'
 import type { RunLimits } from '../limits.ts'
 
@@ -10,8 +11,8 @@ export const MARKED = {
   steps: 8,
   memory: 4,
   /**
-   * The multiple of the steps for one entry of the journal. That would take longer than a request waits, so
-   * it is spread over events (../machine/turns.ts).
+   * The multiple of the steps for one entry of the journal. That would take longer than a request
+   * waits, so it is spread over events (../machine/turns.ts).
    */
   entrySteps: 20,
   /** About half a second, after which the run answers its requests. */
@@ -19,8 +20,8 @@ export const MARKED = {
 } as const
 
 /**
- * An event gets at most three times the default of deployed code, which is as long as a request waits. A
- * plain loop still runs out of instructions first.
+ * An event gets at most three times the default of deployed code, which is as long as a request
+ * waits. A plain loop still runs out of instructions first.
  */
 export function withRoomForMarks(limits: RunLimits): RunLimits {
   // A stranger's code could pose as a workflow.

@@ -1,14 +1,18 @@
-// Runs short handler invocations in the caller's own thread. Dispatching one to a worker costs several times what a short handler takes.
+// Runs short handler invocations in the caller's own thread. Dispatching one to a worker costs
+// several times what a short handler takes.
 //
-// Whether an invocation is short is not known in advance. So it is attempted within small limits (ATTEMPT, in limits.ts). If it does not
-// finish within them, the attempt is discarded, and a worker runs it from the start.
+// Whether an invocation is short is not known in advance. So it is attempted within small limits
+// (ATTEMPT, in limits.ts). If it does not finish within them, the attempt is discarded, and a
+// worker runs it from the start.
 //
 //   attempt ──► reply
 //      └──────► took too much, or waits for its host ──► undefined: a worker runs it. Its code is not attempted for 1 s, then 2 s, … 64 s
 //
-// This backoff is for strangers' code, which no operator has deployed. For deployed code, measured work chooses the thread (thread-choice.ts).
+// This backoff is for strangers' code, which no operator has deployed. For deployed code, measured
+// work chooses the thread (thread-choice.ts).
 //
-// Attempts of strangers' code may use 5 % of the thread's time, enforced by a token bucket of steps. While the bucket is empty, workers run everything.
+// Attempts of strangers' code may use 5 % of the thread's time, enforced by a token bucket of
+// steps. While the bucket is empty, workers run everything.
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
@@ -51,7 +55,8 @@ export class Attempts {
     now: () => number = steadyMs
   ): Promise<Attempts> {
     const compiled = await module
-    // These two steps and the first handlers are slow, so each gets an iteration of the event loop. The first wait only reaches the end of this one.
+    // These two steps and the first handlers are slow, so each gets an iteration of the event loop.
+    // The first wait only reaches the end of this one.
     await setImmediate()
     const machine = new Machine(compiled, ATTEMPT.imageBytes, ATTEMPT.imageBytes)
     await setImmediate()
@@ -89,7 +94,10 @@ export class Attempts {
     return this.#steps.refill(now) > 0 && now >= (this.#backoffs.get(hash)?.until ?? 0)
   }
 
-  /** Attempts an invocation, and returns its reply if it stayed within the limits. The reply's frame is valid only until the next call. */
+  /**
+   * Attempts an invocation, and returns its reply if it stayed within the limits. The reply's frame
+   * is valid only until the next call.
+   */
   run(
     request: EventRequest,
     bounds = STRANGERS_BOUNDS,
@@ -105,14 +113,20 @@ export class Attempts {
     return reply && withCappedTime(reply)
   }
 
-  /** Resumes a handler of deployed code that is suspended in this thread. If there is no reply, it has exceeded the limits and was discarded. */
+  /**
+   * Resumes a handler of deployed code that is suspended in this thread. If there is no reply, it
+   * has exceeded the limits and was discarded.
+   */
   resume(request: MachineRequest, object: string): MachineReply | undefined {
     const { reply, steps } = this.#machine.attemptAgain(request, DEPLOYED_BOUNDS)
     if (reply === undefined) this.#choice.discarded(request.hash, object, steps, false)
     return reply && withCappedTime(reply)
   }
 
-  /** Discards a handler that is suspended in this thread. The request has the type `drop`, for which the machine runs no code. */
+  /**
+   * Discards a handler that is suspended in this thread. The request has the type `drop`, for which
+   * the machine runs no code.
+   */
   drop(request: MachineRequest): void {
     this.#machine.run(request)
   }
@@ -126,7 +140,10 @@ export class Attempts {
   }
 }
 
-/** Caps the time that an attempt is charged. An attempt is short, so any more on the clock is assumed to be another process's time. */
+/**
+ * Caps the time that an attempt is charged. An attempt is short, so any more on the clock is
+ * assumed to be another process's time.
+ */
 function withCappedTime(reply: MachineReply): MachineReply {
   if (reply.usage.microseconds <= ATTEMPT.microseconds) return reply
   return { ...reply, usage: { ...reply.usage, microseconds: ATTEMPT.microseconds } }

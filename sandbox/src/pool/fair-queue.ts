@@ -1,11 +1,12 @@
-// The queue in front of the sandbox's workers. It is bounded, and fair between keys, which usually stand for objects. Each key has its own
-// FIFO queue (a line), and the lines are served round-robin. So a key with many jobs delays only itself.
+// The queue in front of the sandbox's workers. It is bounded, and fair between keys, which usually
+// stand for objects. Each key has its own FIFO queue (a line), and the lines are served
+// round-robin. So a key with many jobs delays only itself.
 //
 //   round   lines that still have their turn in this round
 //   next    lines that had their turn; an empty one keeps its position until its next turn
 //
-// A new key joins the current round, ahead of any flooding key that was already served. A round admits a limited number of new keys, so an
-// endless stream of them cannot starve the other lines.
+// A new key joins the current round, ahead of any flooding key that was already served. A round
+// admits a limited number of new keys, so an endless stream of them cannot starve the other lines.
 import { Fifo } from './fifo.ts'
 
 interface Line<T> {

@@ -1,5 +1,5 @@
-// A first-in, first-out queue whose operations take constant time, however long it is. The sandbox queues jobs in it, because `Array.shift`
-// gets slow for long arrays.
+// A first-in, first-out queue whose operations take constant time, however long it is. The sandbox
+// queues jobs in it, because `Array.shift` gets slow for long arrays.
 
 interface Link<T> {
   readonly item: T

@@ -1,4 +1,5 @@
-// Types shared by the sandbox's worker pool and its threads: a job, which is one queued run of a handler, and the control messages.
+// Types shared by the sandbox's worker pool and its threads: a job, which is one queued run of a
+// handler, and the control messages.
 import { NO_USAGE } from '../machine/failures.ts'
 import type { ErrorCode, MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
@@ -12,9 +13,15 @@ export interface Job {
   readonly request: MachineRequest
   /** The job's key in the queue. */
   readonly fairness: string
-  /** The worker that holds the suspended handler which this job resumes or drops. Undefined: any worker can run the job. */
+  /**
+   * The worker that holds the suspended handler which this job resumes or drops. Undefined: any
+   * worker can run the job.
+   */
   readonly workerId: WorkerId | undefined
-  /** Called once, with the worker that ran the job. A frame in the reply is only valid during the call. */
+  /**
+   * Called once, with the worker that ran the job. A frame in the reply is only valid during the
+   * call.
+   */
   readonly answer: (reply: MachineReply, workerId?: WorkerId) => void
 }
 
@@ -41,5 +48,8 @@ export interface WorkerData {
   readonly answers: AnswerEnds
 }
 
-/** `ready`: the worker passed its self-check. `replies`: its ring buffer (ring.ts) has replies to read. `RowExchange`: the running job reads rows. */
+/**
+ * `ready`: the worker passed its self-check. `replies`: its ring buffer (ring.ts) has replies to
+ * read. `RowExchange`: the running job reads rows.
+ */
 export type FromWorker = 'ready' | 'replies' | RowExchange

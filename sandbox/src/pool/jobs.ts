@@ -1,9 +1,11 @@
-// Encodes jobs (handler runs) into a worker's ring buffer (ring.ts), and decodes them in the worker. Source code and sets of limits repeat,
-// so each is sent once and then referred to by a number. The sending side decides which of them the worker keeps, so both sides always
-// agree.
+// Encodes jobs (handler runs) into a worker's ring buffer (ring.ts), and decodes them in the
+// worker. Source code and sets of limits repeat, so each is sent once and then referred to by a
+// number. The sending side decides which of them the worker keeps, so both sides always agree.
 //
-// A job's record has its numbers (JOB), and its frame: the encoded object and event. Further events of the object (`following`) are appended to the
-// frame. `chain` is the id of a suspended handler, and `cache` has the heap that an object keeps between events. ../machine/outcome.ts has all fields.
+// A job's record has its numbers (JOB), and its frame: the encoded object and event. Further events
+// of the object (`following`) are appended to the frame. `chain` is the id of a suspended handler,
+// and `cache` has the heap that an object keeps between events. ../machine/outcome.ts has all
+// fields.
 
 import { LRUCache } from 'lru-cache'
 import type { Limits } from '../limits.ts'
@@ -56,13 +58,19 @@ export interface SentCode {
 /** The estimate for code that has not run yet. */
 const UNKNOWN_MICROSECONDS = 500
 
-/** Characters of source that a worker keeps, so that an evicted image can be rebuilt without resending the source. */
+/**
+ * Characters of source that a worker keeps, so that an evicted image can be rebuilt without
+ * resending the source.
+ */
 const SOURCE_CHARACTERS = 16_777_216
 
 /** The overhead of an entry, in characters. */
 const ENTRY_CHARACTERS = 1024
 
-/** Sets of limits that a worker keeps. Without a cap, callers that create new limits for each call would fill its memory. */
+/**
+ * Sets of limits that a worker keeps. Without a cap, callers that create new limits for each call
+ * would fill its memory.
+ */
 const KEPT_LIMITS = 64
 
 export class JobSender extends RingWriter<JobParcel> {
@@ -87,7 +95,10 @@ export class JobSender extends RingWriter<JobParcel> {
     return this.#codes.has(hash)
   }
 
-  /** Sends a job. @param round how many times the worker has returned its backlog to the queue (worker.ts) */
+  /**
+   * Sends a job.
+   * @param round how many times the worker has returned its backlog to the queue (worker.ts)
+   */
   send(request: MachineRequest, round: number): SentCode {
     const { hash, seed, time, type, limits, following = [], cache } = request
     const frame = following.length === 0 ? request.frame : withFollowing(request.frame, following)
@@ -140,7 +151,10 @@ export class JobSender extends RingWriter<JobParcel> {
   }
 }
 
-/** A following event is written as its type, its time, its seed, the length of its frame, and that frame. */
+/**
+ * A following event is written as its type, its time, its seed, the length of its frame, and that
+ * frame.
+ */
 const EVENT = { type: 0, time: 1, seed: 9, frameBytes: 17, frame: 21 } as const
 
 function withFollowing(first: Uint8Array, following: readonly FollowingEvent[]): Uint8Array {

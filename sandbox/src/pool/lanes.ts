@@ -1,15 +1,17 @@
-// Keeps long runs of deployed code away from the workers that everything else needs. A run cannot be interrupted, and its length is not
-// known in advance. So it begins with a small allowance, and starts again on a worker for long runs if it outgrows that.
+// Keeps long runs of deployed code away from the workers that everything else needs. A run cannot
+// be interrupted, and its length is not known in advance. So it begins with a small allowance, and
+// starts again on a worker for long runs if it outgrows that.
 //
 //   job ──► short lane (pool.ts), within SHORT_RUN ──► reply
 //    │            └── outgrown ──┐
 //    └── known to be long ───────┴──► long lane (long-pool.ts), within the code's own limits ──► reply
 //
-// Starting again is safe, because a run is a pure function of its request, and its counts do not depend on its limits. Strangers' code
-// uses only the short lane: its own limits keep it short.
+// Starting again is safe, because a run is a pure function of its request, and its counts do not
+// depend on its limits. Strangers' code uses only the short lane: its own limits keep it short.
 //
-// `fairness` is a job's key in the queue, by which this file recognizes an object. A handler that waits for its host is suspended under the number
-// `chain`, and a job with a `workerId` resumes it there. `following` are the replies of further events of the object that ran in the same job.
+// `fairness` is a job's key in the queue, by which this file recognizes an object. A handler that
+// waits for its host is suspended under the number `chain`, and a job with a `workerId` resumes it
+// there. `following` are the replies of further events of the object that ran in the same job.
 import { sourceOf } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { capped, LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
@@ -21,7 +23,9 @@ import { LongPool } from './long-pool.ts'
 /** A handler that waits for its host. */
 interface Suspended {
   workerId: WorkerId
-  /** Set in the short lane: the handler's requests so far, with which the long lane can repeat it. */
+  /**
+   * Set in the short lane: the handler's requests so far, with which the long lane can repeat it.
+   */
   history: MachineRequest[] | undefined
 }
 
@@ -45,7 +49,8 @@ export class Lanes implements Executor {
       return this.#short.run(request, fairness, answer, workerId)
     const job = { request, fairness, answer, workerId }
     if (workerId !== undefined) return this.#resume(job)
-    // The next call of a slow object may be a short one, which must not wait in the long lane's queue.
+    // The next call of a slow object may be a short one, which must not wait in the long lane's
+    // queue.
     const wasLong = this.#lengths.get(fairness) === 'long' && this.#long.hasIdleWorker
     if (wasLong || isLarge(request)) this.#runLong(job)
     else this.#runShort(job, [request])
@@ -69,7 +74,8 @@ export class Lanes implements Executor {
       if (isExceeded(reply)) return this.#repeat(job, history)
       if (this.#lengths.has(fairness)) this.#lengths.set(fairness, 'short')
       if (isWaiting(reply)) this.#suspended.set(request.chain, { workerId: workerId!, history })
-      // A later event of the job that has outgrown the allowance counts as not run, so the caller sends it again.
+      // A later event of the job that has outgrown the allowance counts as not run, so the caller
+      // sends it again.
       const end = reply.following?.findIndex(isExceeded) ?? -1
       const following = end < 0 ? reply.following : reply.following?.slice(0, end)
       if (following?.some(isWaiting))
@@ -84,7 +90,8 @@ export class Lanes implements Executor {
     )
   }
 
-  // Runs a handler's requests again in the long lane. Only the last reply is passed on: the caller already has the earlier ones.
+  // Runs a handler's requests again in the long lane. Only the last reply is passed on: the caller
+  // already has the earlier ones.
   #repeat(job: Job, [request, ...later]: readonly MachineRequest[], workerId?: WorkerId): void {
     const next: Job['answer'] = (reply, id) =>
       isWaiting(reply) ? this.#repeat(job, later, id) : job.answer(reply, id)
@@ -105,8 +112,8 @@ export class Lanes implements Executor {
         this.#suspended.set(request.chain, { workerId: workerId!, history: undefined })
       job.answer(reply, workerId)
     }
-    // The long lane is fair between groups of jobs. All objects that have run into their limits share one group, and any other job belongs to that of its
-    // code and its caller's address.
+    // The long lane is fair between groups of jobs. All objects that have run into their limits
+    // share one group, and any other job belongs to that of its code and its caller's address.
     const isEndless = this.#lengths.get(fairness) === 'endless'
     this.#long.run(
       { ...job, answer },

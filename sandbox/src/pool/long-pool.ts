@@ -1,7 +1,9 @@
-// The workers for long runs (lanes.ts). Each runs one job at a time, and there may be more of them than cores: the operating system then
-// shares the cores among them, so one long run does not have to wait for the end of another.
+// The workers for long runs (lanes.ts). Each runs one job at a time, and there may be more of them
+// than cores: the operating system then shares the cores among them, so one long run does not have
+// to wait for the end of another.
 //
-// Jobs belong to groups, such as the calls of one class from one address. Two rules keep the pool fair:
+// Jobs belong to groups, such as the calls of one class from one address. Two rules keep the pool
+// fair:
 //
 // 1. No group may occupy all workers.
 // 2. A free worker takes the oldest job of the group that occupies the fewest workers.
@@ -20,7 +22,9 @@ interface Queued {
 export class LongPool {
   readonly #module: Promise<WebAssembly.Module>
   readonly #max: number
-  /** Each slot, which supervises one worker (slot.ts), with the timer that ends it when it is idle. */
+  /**
+   * Each slot, which supervises one worker (slot.ts), with the timer that ends it when it is idle.
+   */
   readonly #slots = new Map<Slot, NodeJS.Timeout>()
   /** Oldest first. */
   readonly #queue = new Set<Queued>()
@@ -65,7 +69,10 @@ export class LongPool {
     else this.#give(slot, job, group)
   }
 
-  /** Gives idle workers to queued jobs, and starts a worker for each further job that may run. Such a job stays queued until one is ready. */
+  /**
+   * Gives idle workers to queued jobs, and starts a worker for each further job that may run. Such
+   * a job stays queued until one is ready.
+   */
   #dispatch(): void {
     const served = [...this.#running.values()]
     const slots = [...this.#slots.keys()]
@@ -88,7 +95,10 @@ export class LongPool {
     }
   }
 
-  /** The job that gets the next worker, by the two rules above. @param served lists each group once for each worker that it occupies */
+  /**
+   * The job that gets the next worker, by the two rules above.
+   * @param served lists each group once for each worker that it occupies
+   */
   #fairest(jobs: ReadonlySet<Queued>, served: readonly string[]): Queued | undefined {
     let fairest: Queued | undefined
     let fewest = Number.POSITIVE_INFINITY

@@ -1,9 +1,10 @@
-// Runs handlers in the caller's own thread instead of the worker pool. It is for tests, where waking a worker takes longer than the
-// handlers.
+// Runs handlers in the caller's own thread instead of the worker pool. It is for tests, where
+// waking a worker takes longer than the handlers.
 //
-// The metering is the same, so outcomes are the same as in a worker. Only the native stack of this thread is smaller: code that is nested
-// some thousands of levels deep does not fit. So an invocation that runs out of stack runs again in a worker, which has enough. A handler
-// that has already waited cannot run again, and stays STACK_EXCEEDED.
+// The metering is the same, so outcomes are the same as in a worker. Only the native stack of this
+// thread is smaller: code that is nested some thousands of levels deep does not fit. So an
+// invocation that runs out of stack runs again in a worker, which has enough. A handler that has
+// already waited cannot run again, and stays STACK_EXCEEDED.
 import { Machines } from '../machine/machines.ts'
 import type { MachineRequest } from '../machine/outcome.ts'
 import { type Executor, failed, type Job, type WorkerId } from './job.ts'

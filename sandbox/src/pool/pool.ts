@@ -1,20 +1,29 @@
 // The sandbox's pool: worker threads that run handlers, with a fair queue in front of them.
 //
-// A job goes to the worker that has its code loaded, unless another one has much less to do. If a worker is lost, the job that it was
-// running fails, and its other jobs run again elsewhere. That is safe because an invocation is a pure function of its request.
+// A job goes to the worker that has its code loaded, unless another one has much less to do. If a
+// worker is lost, the job that it was running fails, and its other jobs run again elsewhere. That
+// is safe because an invocation is a pure function of its request.
 //
-// A slot supervises one worker, and `ahead` is its backlog in microseconds. `fairness` is the key by which jobs take turns in the queue. An image is a
-// snapshot of the heap with the code loaded. A chain is a suspended handler: only its worker can resume or drop it, so such a job is "pinned" there.
+// A slot supervises one worker, and `ahead` is its backlog in microseconds. `fairness` is the key
+// by which jobs take turns in the queue. An image is a snapshot of the heap with the code loaded. A
+// chain is a suspended handler: only its worker can resume or drop it, so such a job is "pinned"
+// there.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineRequest } from '../machine/outcome.ts'
 import { FairQueue } from './fair-queue.ts'
 import { type Executor, failed, type Job, type WorkerId } from './job.ts'
 import { Slot } from './slot.ts'
 
-/** A job leaves the worker that has its code's image if that worker has this many more microseconds of work than another. */
+/**
+ * A job leaves the worker that has its code's image if that worker has this many more microseconds
+ * of work than another.
+ */
 const AFFINITY = 500
 
-/** Has a pool test its workers after each loss (slot.ts), and report when none of them works, and when one does again. */
+/**
+ * Has a pool test its workers after each loss (slot.ts), and report when none of them works, and
+ * when one does again.
+ */
 export interface Supervision {
   readonly probe: MachineRequest
   readonly onStalled: (isStalled: boolean) => void
@@ -31,7 +40,8 @@ export class Pool implements Executor {
   #isStalled = false
 
   /**
-   * A pool whose workers start with the first job. So a process whose handlers are all short has no worker threads.
+   * A pool whose workers start with the first job. So a process whose handlers are all short has no
+   * worker threads.
    *
    * @param module the interpreter; it must not reject
    */
@@ -59,7 +69,10 @@ export class Pool implements Executor {
     }
   }
 
-  /** @param workerId pins the job to a worker. Pinned jobs are few, so they are exempt from the queue's bounds. */
+  /**
+   * @param workerId pins the job to a worker. Pinned jobs are few, so they are exempt from the
+   *   queue's bounds.
+   */
   run(request: MachineRequest, fairness: string, answer: Job['answer'], workerId?: WorkerId): void {
     if (this.#slots.length === 0 && !this.#closed) this.#startWorkers()
     const job = { request, fairness, answer, workerId }
@@ -114,7 +127,8 @@ export class Pool implements Executor {
         job.answer(failed('SANDBOX_FAULT', `no worker could be started${this.#failure}`))
   }
 
-  // Dispatches a pinned job. If its worker has no room, the whole queue waits, which is always brief.
+  // Dispatches a pinned job. If its worker has no room, the whole queue waits, which is always
+  // brief.
   #dispatchPinned(workerId: WorkerId, job: Job): boolean {
     const slot = this.#slots.find((candidate) => candidate.workerId === workerId)
     if (slot === undefined || slot.dead)

@@ -1,13 +1,18 @@
-// Encodes the results of handler runs into a worker's ring buffer (ring.ts), and decodes them in the caller's thread. There is one record
-// for each job, in the order of the jobs. The counterpart of jobs.ts.
-// A job runs one or more events of an object. An event's `frame` is its results in the interpreter's encoding (../machine/frame.ts), and `stored` is its
-// changed state in CBOR, if the request has asked for that. The other fields are those of `MachineReply` and `Usage`.
+// Encodes the results of handler runs into a worker's ring buffer (ring.ts), and decodes them in
+// the caller's thread. There is one record for each job, in the order of the jobs. The counterpart
+// of jobs.ts.
+// A job runs one or more events of an object. An event's `frame` is its results in the
+// interpreter's encoding (../machine/frame.ts), and `stored` is its changed state in CBOR, if the
+// request has asked for that. The other fields are those of `MachineReply` and `Usage`.
 import type { CacheRequest, KeptHeap } from '../cache/kept-heap.ts'
 import type { Decision, InvocationError, MachineReply, Usage } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
 import { INLINE_BYTES, RingReader, RingWriter } from './ring.ts'
 
-/** The indices of a record's numbers. `count`: the events that ran; 0 if the worker returned the job unrun. `parcel`: whether there is a ReplyParcel. */
+/**
+ * The indices of a record's numbers. `count`: the events that ran; 0 if the worker returned the job
+ * unrun. `parcel`: whether there is a ReplyParcel.
+ */
 const RECORD = { count: 0, parcel: 1 } as const
 
 /** A record's bytes begin with these numbers for each event. The frames and states follow. */
@@ -52,7 +57,8 @@ interface ReplyParcel {
 
 export class ReplySender extends RingWriter<ReplyParcel> {
   /**
-   * @param withHandlers whether to include the code's handler names, which the caller's thread does not have yet
+   * @param withHandlers whether to include the code's handler names, which the caller's thread does
+   *   not have yet
    * @returns whether it has included them
    */
   send(first: MachineReply, withHandlers: boolean, unchanged?: KeptHeap): boolean {
@@ -138,10 +144,12 @@ function usageIn(numbers: Float64Array, at: number): Usage {
 
 export class ReplyReceiver extends RingReader<ReplyParcel> {
   /**
-   * Reads the next reply, which must be there; undefined for a job that was handed back. Its frame is only valid until `done`.
+   * Reads the next reply, which must be there; undefined for a job that was handed back. Its frame
+   * is only valid until `done`.
    *
    * @param code the job's code; its handler names are stored there when the reply includes them
-   * @param cache the `cache` of the job's request, which gets its heap back if the job has not changed it
+   * @param cache the `cache` of the job's request, which gets its heap back if the job has not
+   *   changed it
    */
   read(code: { handlers: readonly string[] }, cache?: CacheRequest): MachineReply | undefined {
     const count = this.numbers[this.at + RECORD.count]!

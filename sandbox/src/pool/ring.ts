@@ -1,13 +1,16 @@
-// A single-producer, single-consumer ring buffer in shared memory, which carries jobs to a worker thread and replies back. postMessage
-// costs as much as running a handler; a record here costs a few memory writes.
+// A single-producer, single-consumer ring buffer in shared memory, which carries jobs to a worker
+// thread and replies back. postMessage costs as much as running a handler; a record here costs a
+// few memory writes.
 //
 //   control | record 0 | record 1 | …          record: up to 16 numbers, then bytes
 //
-// The writer fills the next record and increments the count, which publishes it. There is no check for space: at most RECORDS jobs are in
-// flight, and a job only counts as done once its reply has been read.
+// The writer fills the next record and increments the count, which publishes it. There is no check
+// for space: at most RECORDS jobs are in flight, and a job only counts as done once its reply has
+// been read.
 //
-// Data that is too large for a record, or is not bytes, is sent as a "parcel" through a message port. A record says whether it has a
-// parcel. The parcel is posted first, so the reader finds it immediately.
+// Data that is too large for a record, or is not bytes, is sent as a "parcel" through a message
+// port. A record says whether it has a parcel. The parcel is posted first, so the reader finds it
+// immediately.
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { SANDBOX_LIMITS } from '../limits.ts'
 
@@ -27,7 +30,10 @@ const CONTROL_BYTES = 64
 /** Bytes that fit into a record beside its numbers. */
 export const INLINE_BYTES = RECORD_BYTES - HEAD_BYTES
 
-/** Words of the control block: records written so far, and whether the reader is asleep or has been notified. */
+/**
+ * Words of the control block: records written so far, and whether the reader is asleep or has been
+ * notified.
+ */
 const WRITTEN = 0
 const SIGNAL = 1
 
@@ -81,7 +87,10 @@ export class RingWriter<Parcel> extends Ring {
     if (Atomics.load(this.control, SIGNAL) !== 0) Atomics.notify(this.control, WRITTEN)
   }
 
-  /** Whether the reader needs a notification: true for the first call since the reader last called `rearm`. */
+  /**
+   * Whether the reader needs a notification: true for the first call since the reader last called
+   * `rearm`.
+   */
   needsNotify(): boolean {
     return Atomics.exchange(this.control, SIGNAL, 1) === 0
   }

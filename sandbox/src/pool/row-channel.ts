@@ -1,5 +1,5 @@
-// Lets a handler in a worker read rows synchronously (../rows.ts). The worker posts its request to the caller's thread, which has the rows, and sleeps
-// until the answer is in its port.
+// Lets a handler in a worker read rows synchronously (../rows.ts). The worker posts its request to
+// the caller's thread, which has the rows, and sleeps until the answer is in its port.
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import type { RowAnswer } from '../rows.ts'
 
@@ -10,7 +10,10 @@ export interface AnswerEnds {
   readonly port: MessagePort
 }
 
-/** Blocks the worker until the answer arrives. `ask` posts the request, and must lead to exactly one `sendAnswer`. */
+/**
+ * Blocks the worker until the answer arrives. `ask` posts the request, and must lead to exactly one
+ * `sendAnswer`.
+ */
 export function awaitAnswer({ count, port }: AnswerEnds, ask: () => void): RowAnswer {
   const before = Atomics.load(count, 0)
   ask()

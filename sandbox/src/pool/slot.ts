@@ -1,8 +1,9 @@
-// One slot of the sandbox's pool. It supervises one worker thread, and replaces it if it crashes or hangs. The slot keeps each job until it
-// is answered.
+// One slot of the sandbox's pool. It supervises one worker thread, and replaces it if it crashes or
+// hangs. The slot keeps each job until it is answered.
 //
-// With `Probing`, a replacement first runs a trivial handler, the probe. If a worker fails that, or does not start, no job can be at fault. The slot is then
-// dead, and tries another worker every RETRY_MS until one passes.
+// With `Probing`, a replacement first runs a trivial handler, the probe. If a worker fails that, or
+// does not start, no job can be at fault. The slot is then dead, and tries another worker every
+// RETRY_MS until one passes.
 
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { hasWorkflowMarks } from '@halley/model'
@@ -27,7 +28,10 @@ interface DispatchedJob {
   readonly microseconds: number
 }
 
-/** `starting`: the worker cannot take jobs yet. `dead`: no worker runs here, because the last one did not start, or failed the probe. */
+/**
+ * `starting`: the worker cannot take jobs yet. `dead`: no worker runs here, because the last one
+ * did not start, or failed the probe.
+ */
 type State = 'starting' | 'running' | 'dead' | 'closed'
 
 export interface Probing {
@@ -57,9 +61,15 @@ export class Slot {
   #retry: NodeJS.Timeout | undefined
   // In the order in which the worker runs them: the first is the one that is running.
   readonly #dispatched = new Fifo<DispatchedJob>()
-  /** The progress that the watchdog sees: replies that were read, plus reads of rows that were answered. */
+  /**
+   * The progress that the watchdog sees: replies that were read, plus reads of rows that were
+   * answered.
+   */
   #read = 0
-  /** How many times the worker has returned its backlog: the jobs that it hands back unrun after one took much longer than estimated. */
+  /**
+   * How many times the worker has returned its backlog: the jobs that it hands back unrun after one
+   * took much longer than estimated.
+   */
   #round = 0
   /** The part of the backlog that it has returned so far. */
   readonly #returned: Job[] = []
@@ -148,7 +158,8 @@ export class Slot {
     try {
       this.#createWorker(ready, failedToStart)
     } catch (error) {
-      // The system has refused a thread. The pool learns that later, like any other failed start, because it may be in the middle of a dispatch.
+      // The system has refused a thread. The pool learns that later, like any other failed start,
+      // because it may be in the middle of a dispatch.
       queueMicrotask(() => {
         if (this.#state === 'closed') return
         this.#die()
@@ -175,7 +186,8 @@ export class Slot {
     const worker = new Worker(new URL('./worker.ts', import.meta.url), {
       workerData,
       transferList: [jobPortThere, replyPortThere, answerPortThere],
-      // A worker inherits the process's options by default, and some, such as an inline script, make no sense for it.
+      // A worker inherits the process's options by default, and some, such as an inline script,
+      // make no sense for it.
       execArgv: process.execArgv.filter((option) =>
         option.startsWith('--experimental-strip-types')
       ),
@@ -228,11 +240,13 @@ export class Slot {
       }
       this.#take()
     }
-    // The worker returns its whole backlog, and that is queued again as a whole, so that no later job overtakes an earlier one.
+    // The worker returns its whole backlog, and that is queued again as a whole, so that no later
+    // job overtakes an earlier one.
     const hasReturnedAll = this.#returned.length > 0 && this.#dispatched.length === 0
     if (hasReturnedAll) this.#round++
     this.#requeue(hasReturnedAll ? this.#takeAll() : [])
-    // The watchdog also polls during the start, when queued jobs may be all that keeps the process alive.
+    // The watchdog also polls during the start, when queued jobs may be all that keeps the process
+    // alive.
     if (this.isIdle) this.#worker?.unref()
   }
 
@@ -262,7 +276,8 @@ export class Slot {
     const { limits, frame, code } = request
     const forInput = Math.floor(frame.length / INPUT.wallClockBytes)
     const forCode = Math.floor(code.length / INPUT.wallClockCharacters)
-    // A workflow with the bundler's marks may take many times the steps (../old-data/marked-limits.ts).
+    // A workflow with the bundler's marks may take many times the steps
+    // (../old-data/marked-limits.ts).
     const forMarks = limits.isDeployed === true && hasWorkflowMarks(code) ? 4 : 0
     return limits.wallClockMs * (1 + forInput + forCode + forMarks)
   }

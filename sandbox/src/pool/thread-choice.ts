@@ -1,11 +1,14 @@
-// Chooses between the caller's thread and a worker for a job of deployed code, by the steps that the object's recent events took. A worker gets it if
+// Chooses between the caller's thread and a worker for a job of deployed code, by the steps that
+// the object's recent events took. A worker gets it if
 //
 //   1. its events are long, or so many that they would hold this thread for 2 ms;
 //   2. its code takes too long to load in this thread, or has had too many attempts discarded; or
-//   3. this thread is saturated, cores are free, other objects are busy too, and the job outweighs the cost of dispatching it. Only a
-//      share of such jobs goes, so that this thread and the workers both stay busy.
+//   3. this thread is saturated, cores are free, other objects are busy too, and the job outweighs
+//      the cost of dispatching it. Only a share of such jobs goes, so that this thread and the
+//      workers both stay busy.
 //
-// Anything else is attempted in this thread (attempts.ts), which costs the least. The choice never changes an outcome.
+// Anything else is attempted in this thread (attempts.ts), which costs the least. The choice never
+// changes an outcome.
 import { availableParallelism } from 'node:os'
 import { threadMicros } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
@@ -41,7 +44,10 @@ const TRACKED_OBJECTS = 8_192
 /** An estimate rises at once, and falls by this factor with each shorter event. */
 const DECAY = 7 / 8
 
-/** The estimate after a discarded attempt, and the highest one: the next attempt comes after 16 short events. */
+/**
+ * The estimate after a discarded attempt, and the highest one: the next attempt comes after 16
+ * short events.
+ */
 const MAX_ESTIMATE = 8 * EVENT_STEPS
 
 /** The rate of a token bucket of steps: 5 % of the thread, with one second's worth as the burst. */
@@ -51,7 +57,10 @@ export const ATTEMPT_RATE = {
   everyMs: 1
 }
 
-/** The thread's load is measured over this many milliseconds, and counts as saturated from this share of a core. */
+/**
+ * The thread's load is measured over this many milliseconds, and counts as saturated from this
+ * share of a core.
+ */
 const WINDOW_MS = 100
 const SATURATED = 0.8
 
@@ -63,14 +72,23 @@ export class ThreadChoice {
   readonly #cpuMicros: () => number | undefined
   /** The estimated steps of each object's next event. */
   readonly #estimates = new LRUCache<string, { steps: number }>({ max: TRACKED_OBJECTS })
-  /** The bucket for discarded attempts, by the hash of the code. False if the code does not load within an attempt's limits. */
+  /**
+   * The bucket for discarded attempts, by the hash of the code. False if the code does not load
+   * within an attempt's limits.
+   */
   readonly #waste = new LRUCache<string, TokenBucket | false>({ max: ATTEMPT.resting })
   #window: { readonly since: number; readonly cpu: number; object?: string; isShared: boolean }
-  /** The share of jobs that go to workers because of the load. Each job adds the share to `#owed`, and one is sent whenever that reaches 1. */
+  /**
+   * The share of jobs that go to workers because of the load. Each job adds the share to `#owed`,
+   * and one is sent whenever that reaches 1.
+   */
   #share = 0
   #owed = 0
 
-  /** @param cpuMicros the CPU time of this thread; undefined if it is unknown, or if there is no other core */
+  /**
+   * @param cpuMicros the CPU time of this thread; undefined if it is unknown, or if there is no
+   *   other core
+   */
   constructor(
     now: () => number,
     cpuMicros = availableParallelism() > 1 ? threadMicros : () => undefined
@@ -107,7 +125,10 @@ export class ThreadChoice {
       this.#estimates.set(object, { steps: Math.min(MAX_ESTIMATE, steps) })
   }
 
-  /** Records an attempt that ended without a reply. The estimate becomes the highest, because steps do not show every cause, such as awaiting the host. */
+  /**
+   * Records an attempt that ended without a reply. The estimate becomes the highest, because steps
+   * do not show every cause, such as awaiting the host.
+   */
   discarded(hash: string, object: string, steps: number, isUnloaded: boolean): void {
     if (isUnloaded) return void this.#waste.set(hash, false)
     this.measured(object, MAX_ESTIMATE)
@@ -116,8 +137,9 @@ export class ThreadChoice {
     this.#waste.set(hash, waste)
   }
 
-  // Adjusts `#share` after each window. The load is measured as CPU time, which, unlike the time for which the event loop is busy, stays low while other
-  // processes compete for the cores. It also falls when the workers cannot keep up, because this thread then waits for them.
+  // Adjusts `#share` after each window. The load is measured as CPU time, which, unlike the time
+  // for which the event loop is busy, stays low while other processes compete for the cores. It
+  // also falls when the workers cannot keep up, because this thread then waits for them.
   #measureLoad(now: number, object: string): void {
     const window = this.#window
     window.object ??= object

@@ -1,20 +1,28 @@
-// A watchdog that polls a worker's progress. It counts polls instead of reading a clock, so time in which the process was suspended, or the
-// caller's thread was busy, does not count against the worker.
+// A watchdog that polls a worker's progress. It counts polls instead of reading a clock, so time in
+// which the process was suspended, or the caller's thread was busy, does not count against the
+// worker.
 //
-// A timeout has to be long enough for a worker that lacks CPU. A worker that is blocked uses none at all, so it can be told from that one much sooner.
+// A timeout has to be long enough for a worker that lacks CPU. A worker that is blocked uses none
+// at all, so it can be told from that one much sooner.
 import { processMicros, threadMicros } from '@halley/clock'
 
 /** The longest interval between polls, in milliseconds. */
 const INTERVAL = 100
 
-/** A worker is blocked if the threads beside the caller's are idle in this many windows in a row. */
+/**
+ * A worker is blocked if the threads beside the caller's are idle in this many windows in a row.
+ */
 const IDLE_WINDOWS = 3
 const WINDOW_MS = 1_000
 
-/** A thread that can run gets more of a window than this, even beside a hundred others on its core. */
+/**
+ * A thread that can run gets more of a window than this, even beside a hundred others on its core.
+ */
 const IDLE_MICROS = 10_000
 
-/** Microseconds of CPU time that the caller's thread has used, and all other threads of the process. */
+/**
+ * Microseconds of CPU time that the caller's thread has used, and all other threads of the process.
+ */
 export interface CpuTimes {
   readonly own: number
   readonly others: number
@@ -44,7 +52,8 @@ export class Watchdog {
   #idleWindows = 0
 
   /**
-   * @param stuck called when there was no progress for the running job's timeout, or the worker is blocked
+   * @param stuck called when there was no progress for the running job's timeout, or the worker is
+   *   blocked
    * @param cpuTimes without it, no worker counts as blocked
    */
   constructor(
@@ -57,7 +66,10 @@ export class Watchdog {
     this.#stuck = stuck
   }
 
-  /** Starts polling for a job with this timeout in milliseconds. Polling continues until the worker is idle. */
+  /**
+   * Starts polling for a job with this timeout in milliseconds. Polling continues until the worker
+   * is idle.
+   */
   begin(timeoutMs: number): void {
     if (this.#timer === undefined) this.#schedule(timeoutMs)
   }
@@ -97,7 +109,8 @@ export class Watchdog {
     const times = this.#cpuTimes()
     this.#window = { ...times, until: this.#waited + WINDOW_MS }
     if (start === undefined) return
-    // The scheduler gives a worker that can run about as much as the caller's thread, or more. Far less than that is the work of V8's and libuv's helpers.
+    // The scheduler gives a worker that can run about as much as the caller's thread, or more. Far
+    // less than that is the work of V8's and libuv's helpers.
     const isIdle = times.others - start.others < IDLE_MICROS + (times.own - start.own) / 4
     this.#idleWindows = isIdle ? this.#idleWindows + 1 : 0
   }

@@ -1,5 +1,6 @@
-// A worker thread of the sandbox: its interpreters (../machine/machines.ts), and a loop that runs the jobs in its ring buffer (ring.ts).
-// Between jobs the thread sleeps without returning to its event loop.
+// A worker thread of the sandbox: its interpreters (../machine/machines.ts), and a loop that runs
+// the jobs in its ring buffer (ring.ts). Between jobs the thread sleeps without returning to its
+// event loop.
 import { getPriority, setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'
 import { steadyMs, threadMicros } from '@halley/clock'
@@ -14,8 +15,8 @@ import { ReplySender } from './replies.ts'
 import { awaitAnswer } from './row-channel.ts'
 
 /**
- * Microseconds for which replies are batched before the caller's thread is notified. Long enough to amortise the notification, and short
- * enough that both threads work in parallel.
+ * Microseconds for which replies are batched before the caller's thread is notified. Long enough to
+ * amortise the notification, and short enough that both threads work in parallel.
  */
 const BATCH_MICROSECONDS = 300
 
@@ -24,7 +25,8 @@ const port = parentPort!
 const jobs = new JobReceiver(jobEnds)
 const replies = new ReplySender(replyEnds)
 
-// The thread loads its code while the caller's thread still rewrites the interpreter. The compiled interpreter then arrives as the only message.
+// The thread loads its code while the caller's thread still rewrites the interpreter. The compiled
+// interpreter then arrives as the only message.
 port.once('message', (module: WebAssembly.Module) => {
   const machines = new Machines(module)
   if (isForLongRuns) lowerPriority()
@@ -32,20 +34,23 @@ port.once('message', (module: WebAssembly.Module) => {
   work(machines)
 })
 
-// Only on Linux is the priority that of the calling thread. Elsewhere it would be that of the whole process.
+// Only on Linux is the priority that of the calling thread. Elsewhere it would be that of the whole
+// process.
 function lowerPriority(): void {
   if (process.platform !== 'linux') return
   try {
     setPriority(Math.min(19, getPriority() + LONG_RUNS.niceness))
   } catch (error) {
-    // A filter of system calls may forbid it. The operating system still shares the cores among the threads.
+    // A filter of system calls may forbid it. The operating system still shares the cores among the
+    // threads.
     if ((error as { code?: string }).code !== 'ERR_SYSTEM_ERROR') throw error
   }
 }
 
 function work(machines: Machines): never {
   let unreportedMicros = 0
-  // How often the backlog was returned. A job that was sent in an earlier round is handed back without running.
+  // How often the backlog was returned. A job that was sent in an earlier round is handed back
+  // without running.
   let round = 0
   for (;;) {
     if (!jobs.ready) {
@@ -64,8 +69,9 @@ function work(machines: Machines): never {
     } else {
       const microseconds = run(machines, job)
       unreportedMicros += microseconds + 1
-      // The job took far longer than estimated, so the backlog may be underestimated too. Return it to the fair queue, where other keys get
-      // their share. All of it is returned, to preserve the order.
+      // The job took far longer than estimated, so the backlog may be underestimated too. Return it
+      // to the fair queue, where other keys get their share. All of it is returned, to preserve the
+      // order.
       if (microseconds - job.expected > SANDBOX_LIMITS.aheadMicroseconds && jobs.waiting) round++
     }
     jobs.done()
@@ -87,7 +93,8 @@ function run(machines: Machines, { code, request, hasRows }: ReceivedJob): numbe
     waitedMs = 0
     const reply = machines.run(event)
     duration += reply.usage.microseconds
-    // Neither the wait for the caller's thread nor the time that other processes took says anything about the handler.
+    // Neither the wait for the caller's thread nor the time that other processes took says anything
+    // about the handler.
     const elapsed = Math.max(0, reply.usage.microseconds - Math.round(1_000 * waitedMs))
     const microseconds = elapsed > TICK_MICROS ? Math.min(elapsed, cpuSince(cpuBefore)) : elapsed
     return microseconds === reply.usage.microseconds

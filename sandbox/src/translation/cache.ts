@@ -1,10 +1,11 @@
-// Caches the states of objects in QuickJS's format, so that the next job of an object need not translate its state from CBOR again (from-cbor.ts).
+// Caches the states of objects in QuickJS's format, so that the next job of an object need not
+// translate its state from CBOR again (from-cbor.ts).
 //
-// Each object has one entry, which is used only if its CBOR equals the job's, byte for byte. So an entry is never stale, whatever has
-// happened to the object since.
+// Each object has one entry, which is used only if its CBOR equals the job's, byte for byte. So an
+// entry is never stale, whatever has happened to the object since.
 //
-// An object's last reply is cached in the same way, because a method runs for each user who watches it, and
-// most methods give them all the same reply.
+// An object's last reply is cached in the same way, because a method runs for each user who watches
+// it, and most methods give them all the same reply.
 import { LRUCache } from 'lru-cache'
 import type { Position } from '../values/decode.ts'
 import { fromCbor } from './from-cbor.ts'
@@ -50,7 +51,9 @@ export class TranslationCache {
     return cbor.length >= SMALL_BYTES
   }
 
-  /** The state as the message `[state]`, or undefined if the fast translation does not support it. */
+  /**
+   * The state as the message `[state]`, or undefined if the fast translation does not support it.
+   */
   messageOf(object: string, cbor: Uint8Array): Uint8Array | undefined {
     if (!this.keeps(cbor)) return fromCbor(cbor)
     const known = this.#states.get(object)

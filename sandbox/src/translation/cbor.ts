@@ -1,20 +1,30 @@
-// What the two translators between CBOR and QuickJS's format share (from-cbor.ts, to-cbor.ts). The constants of CBOR are in packages/dht/model/src/values/cbor.ts.
+// What the two translators between CBOR and QuickJS's format share (from-cbor.ts, to-cbor.ts). The
+// constants of CBOR are in packages/dht/model/src/values/cbor.ts.
 import { isAscii } from 'node:buffer'
 import type { Sink } from '../values/sink.ts'
 
 /** A valid Date is at most this many milliseconds from 1970. */
 export const MAX_TIME = 8.64e15
 
-/** The highest array index. JavaScript lists the properties whose names are array indices first, in ascending order. */
+/**
+ * The highest array index. JavaScript lists the properties whose names are array indices first, in
+ * ascending order.
+ */
 export const MAX_INDEX = 2 ** 32 - 2
 
-/** The encoder (../values/encode.ts) writes indices up to this as integers, and all other names as text. */
+/**
+ * The encoder (../values/encode.ts) writes indices up to this as integers, and all other names as
+ * text.
+ */
 export const MAX_INTEGER_NAME = 0x3fffffff
 
 /** Bytes up to which a loop copies faster than native code. */
 const SHORT_COPY = 48
 
-/** Copies the bytes if all are ASCII, which both formats write alike. Otherwise the sink keeps its length. */
+/**
+ * Copies the bytes if all are ASCII, which both formats write alike. Otherwise the sink keeps its
+ * length.
+ */
 export function copyAscii(from: Uint8Array, start: number, end: number, to: Sink): boolean {
   if (end - start > SHORT_COPY) {
     if (!isAscii(from.subarray(start, end))) return false

@@ -1,9 +1,12 @@
-// Translates a state from CBOR into QuickJS's format (../values/format.ts) in one pass, without building a JavaScript value. The result has the same bytes
-// as decoding with the model's codec and encoding with ../values/encode.ts. A state that either of these would refuse or rearrange counts as "unusual": the
-// translation gives up, and the caller uses those codecs.
+// Translates a state from CBOR into QuickJS's format (../values/format.ts) in one pass, without
+// building a JavaScript value. The result has the same bytes as decoding with the model's codec and
+// encoding with ../values/encode.ts. A state that either of these would refuse or rearrange counts
+// as "unusual": the translation gives up, and the caller uses those codecs.
 //
-// The output is a table of property names, then the body. A property begins with 2 × its name's number in the table (from 1), or with 2 × i + 1 for
-// the integer name i. A text begins with 2 × its length, plus 1 if it is UTF-16. In CBOR, an item's "argument" is its value, length, count or tag.
+// The output is a table of property names, then the body. A property begins with 2 × its name's
+// number in the table (from 1), or with 2 × i + 1 for the integer name i. A text begins with 2 ×
+// its length, plus 1 if it is UTF-16. In CBOR, an item's "argument" is its value, length, count or
+// tag.
 
 import { isUtf8 } from 'node:buffer'
 import { CBOR_TAG, halfFloat, MAJOR, SIMPLE, timeAt } from '@halley/model'
@@ -26,7 +29,10 @@ const float = new DataView(new ArrayBuffer(8))
 /** The table of names with which each translation begins. */
 const fewSlots = new Array<Name | undefined>(16)
 
-/** A name is looked for in at most this many slots, so that names which were chosen to collide cannot take quadratic time. */
+/**
+ * A name is looked for in at most this many slots, so that names which were chosen to collide
+ * cannot take quadratic time.
+ */
 const MAX_PROBES = 64
 
 const OBJECT_TAGS: ReadonlySet<number> = new Set([
@@ -45,7 +51,10 @@ interface Name {
   readonly hash: number
   /** How properties refer to it. */
   readonly reference: number
-  /** For each depth, the number of the last object that has this name. That detects an object with the same name twice. */
+  /**
+   * For each depth, the number of the last object that has this name. That detects an object with
+   * the same name twice.
+   */
   readonly usedBy: number[]
 }
 
@@ -159,7 +168,8 @@ class Translation {
     for (let left = count; left > 0; left--) {
       const start = this.#input.take(this.#expect(MAJOR.text))
       const index = arrayIndex(this.#input.bytes, start, this.#input.at)
-      // JavaScript would reorder the properties unless the indices ascend and come first. After any other name, no index is high enough.
+      // JavaScript would reorder the properties unless the indices ascend and come first. After any
+      // other name, no index is high enough.
       if (index >= 0 && index <= lastIndex) throw UNUSUAL
       lastIndex = index < 0 ? MAX_INDEX : index
       if (index >= 0 && index <= MAX_INTEGER_NAME) body.unsigned(2 * index + 1)
@@ -253,7 +263,8 @@ class Translation {
     }
   }
 
-  // CBOR has n, or -1 - n, big endian. QuickJS has two's complement, little endian, in which -1 - n is n with all bits flipped.
+  // CBOR has n, or -1 - n, big endian. QuickJS has two's complement, little endian, in which -1 - n
+  // is n with all bits flipped.
   #bigint(isNegative: boolean): void {
     const cbor = this.#input.bytes
     let start = this.#input.take(this.#expect(MAJOR.bytes))

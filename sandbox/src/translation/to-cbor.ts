@@ -1,12 +1,16 @@
-// Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the
-// same bytes as decoding with ../values/decode.ts and encoding with the model's codec. Anything that those codecs would refuse, or that is
-// rare, counts as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
+// Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass,
+// which also checks it. The result has the same bytes as decoding with ../values/decode.ts and
+// encoding with the model's codec. Anything that those codecs would refuse, or that is rare, counts
+// as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
 //
-//   message    VERSION · count · the property names, as texts · value. Counts and lengths are LEB128
+//   message    VERSION · count · the property names, as texts · value. Counts and lengths are
+//              LEB128
 //   text       length << 1 | wide · its units: Latin-1, or UTF-16 if it is wide
 //   property   (index of its name + 1) << 1, or integer name << 1 | 1 · value
-//   bytes      kind of array · length · offset · TAG.buffer · size · maximal size · the buffer's bytes
-//   reference  the number of an earlier object. Objects, arrays, buffers and the like are numbered as they begin, from 0 for the outer array
+//   bytes      kind of array · length · offset · TAG.buffer · size · maximal size · the buffer's
+//              bytes
+//   reference  the number of an earlier object. Objects, arrays, buffers and the like are numbered
+//              as they begin, from 0 for the outer array
 import { CBOR_TAG, copyOf, halfBits, MAJOR, SIMPLE } from '@halley/model'
 import { Cursor } from '../values/cursor.ts'
 import type { Position } from '../values/decode.ts'
@@ -20,8 +24,9 @@ import { fromCbor } from './from-cbor.ts'
 export interface Translated {
   readonly cbor: Uint8Array
   /**
-   * The message `[state]`, exactly as `fromCbor` writes it. QuickJS's own output may differ: it keeps shared parts, undefined properties
-   * and the order in which indices were added. A later event must not see these, because it would not after a restart.
+   * The message `[state]`, exactly as `fromCbor` writes it. QuickJS's own output may differ: it
+   * keeps shared parts, undefined properties and the order in which indices were added. A later
+   * event must not see these, because it would not after a restart.
    */
   readonly message: Uint8Array
 }
@@ -39,7 +44,8 @@ export function toCbor(message: Uint8Array, maxBytes: number): Translated | unde
 
 /**
  * Translates one item of a message, which may be any value.
- * @returns the item and the position behind it; undefined if it is unusual, or takes more than `maxBytes`
+ * @returns the item and the position behind it; undefined if it is unusual, or takes more than
+ *   `maxBytes`
  */
 export function itemToCbor(
   message: Uint8Array,
@@ -54,11 +60,17 @@ const names = new Sink()
 const out = new Sink()
 /** Where each name ends in `names`, which has them in CBOR. */
 const nameEnds = [0]
-/** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. */
+/**
+ * A stack with two numbers for each property of the open objects: its rank, and where it starts in
+ * the output.
+ */
 const properties: number[] = []
 const starts: number[] = []
 
-/** JavaScript lists the properties that are indices first, in ascending order. So the rank of such a property is its index, and any other has this rank. */
+/**
+ * JavaScript lists the properties that are indices first, in ascending order. So the rank of such a
+ * property is its index, and any other has this rank.
+ */
 const NAMED = 2 ** 31
 
 class Translation {
@@ -66,8 +78,9 @@ class Translation {
   isCanonical = true
   readonly #input: Cursor
   /**
-   * The most bytes that the output may take. An undefined property is left out, but its name is subtracted here. Otherwise a small message
-   * could refer to one object of undefined properties a million times, and take long to translate without ever reaching this limit.
+   * The most bytes that the output may take. An undefined property is left out, but its name is
+   * subtracted here. Otherwise a small message could refer to one object of undefined properties a
+   * million times, and take long to translate without ever reaching this limit.
    */
   #room: number
   #names = 0
@@ -273,7 +286,8 @@ class Translation {
     return number
   }
 
-  // Writes the object that starts at `head` again, with the number of properties that it really has, and its indices first.
+  // Writes the object that starts at `head` again, with the number of properties that it really
+  // has, and its indices first.
   #rewrite(head: number, bottom: number): void {
     this.isCanonical = false
     const written = new Uint8Array(out.bytes.subarray(head, out.length))
@@ -303,8 +317,9 @@ class Translation {
     out.copy(this.#input.bytes, start, start + length)
   }
 
-  // QuickJS writes two's complement, the lowest byte first. CBOR has n, or -1 - n (all bits flipped) if n is negative, the highest byte first.
-  // The canonical form has no leading byte that only repeats the sign.
+  // QuickJS writes two's complement, the lowest byte first. CBOR has n, or -1 - n (all bits
+  // flipped) if n is negative, the highest byte first. The canonical form has no leading byte that
+  // only repeats the sign.
   #bigint(): void {
     const message = this.#input.bytes
     const length = this.#unsigned()
@@ -321,7 +336,8 @@ class Translation {
     for (let at = end - 1; at >= start; at--) out.byte(message[at]! ^ flip)
   }
 
-  // CBOR has no references, so an object that the message refers to is translated again. The objects inside it keep their numbers.
+  // CBOR has no references, so an object that the message refers to is translated again. The
+  // objects inside it keep their numbers.
   #shared(depth: number): void {
     const number = this.#unsigned()
     const [back, next] = [this.#input.at, this.#next]

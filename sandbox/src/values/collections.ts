@@ -1,5 +1,6 @@
-// Prepares a message with maps or sets (format.ts) for the interpreter, whose decoder knows neither. It makes two messages. The first is the original with
-// an array in place of each Map and Set. The second is a plan, by which ../guest/collections.js turns these arrays back:
+// Prepares a message with maps or sets (format.ts) for the interpreter, whose decoder knows
+// neither. It makes two messages. The first is the original with an array in place of each Map and
+// Set. The second is a plan, by which ../guest/collections.js turns these arrays back:
 //
 //   plan := [key, 'Map' or 'Set' or null, the plan of that part, …]     for the parts that are collections, or contain some
 import { Cursor } from './cursor.ts'
@@ -7,7 +8,10 @@ import { encodeItems } from './encode.ts'
 import { TAG } from './format.ts'
 import { VALUE_DEPTH, type Value } from './value.ts'
 
-/** @param message one that was encoded or checked here, so it is well-formed and not nested too deeply */
+/**
+ * @param message one that was encoded or checked here, so it is well-formed and not nested too
+ *   deeply
+ */
 export function withArrays(message: Uint8Array): {
   readonly bytes: Uint8Array
   readonly plan: Uint8Array

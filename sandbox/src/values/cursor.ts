@@ -1,4 +1,5 @@
-// A bounds-checked sequential reader for the encoded values that leave the interpreter (format.ts), and for the bytes of CBOR (../translation/).
+// A bounds-checked sequential reader for the encoded values that leave the interpreter (format.ts),
+// and for the bytes of CBOR (../translation/).
 import { ValueError } from './value.ts'
 
 /** @throws ValueError from every method that would read beyond the end */

@@ -1,8 +1,9 @@
-// Decodes what leaves the interpreter, in QuickJS's serialisation format (format.ts), into the host's values. A message is one encoded
-// array of values.
+// Decodes what leaves the interpreter, in QuickJS's serialisation format (format.ts), into the
+// host's values. A message is one encoded array of values.
 //
-// The interpreter has serialised them natively, so they are well-formed, but an object may have put anything in them: NaN, a cycle,
-// shared parts that expand exponentially. Such parts are refused with their path before anything large is built.
+// The interpreter has serialised them natively, so they are well-formed, but an object may have put
+// anything in them: NaN, a cycle, shared parts that expand exponentially. Such parts are refused
+// with their path before anything large is built.
 
 import { boxedCollection, type CollectionBuilder, plainCollection, setOwn } from '@halley/model'
 import { Cursor } from './cursor.ts'
@@ -35,13 +36,15 @@ export class ValueReader {
   readonly #cursor: Cursor
   readonly #names: string[] = []
   readonly #build: CollectionBuilder
-  // Where each object starts, in the order in which they were written, and whether it is still open. The outer array is the first.
-  // The arrays begin with room for a second object, since most messages have two, and growing an array allocates sixteen more slots.
+  // Where each object starts, in the order in which they were written, and whether it is still
+  // open. The outer array is the first. The arrays begin with room for a second object, since most
+  // messages have two, and growing an array allocates sixteen more slots.
   #starts: number[]
   readonly #open = [true, true]
   #next = 1
   #spent = 0
-  // Reading stops beyond `#max` bytes, and errors name `#limit`. Both are the item's `maxBytes` until `#allowed` has been asked (see `next`).
+  // Reading stops beyond `#max` bytes, and errors name `#limit`. Both are the item's `maxBytes`
+  // until `#allowed` has been asked (see `next`).
   #max = 0
   #limit = 0
   #allowed: (() => number) | undefined
@@ -66,7 +69,10 @@ export class ValueReader {
     this.#build = boxesKeys ? boxedCollection : plainCollection
   }
 
-  /** An estimate of the last item's size (size.ts), which is at least this and at most ten times this. Undefined properties count, too. */
+  /**
+   * An estimate of the last item's size (size.ts), which is at least this and at most ten times
+   * this. Undefined properties count, too.
+   */
   get spent(): number {
     return this.#spent
   }
@@ -83,9 +89,11 @@ export class ValueReader {
 
   /**
    * @param path what the item is called in errors
-   * @param maxBytes reading stops when its size (size.ts) is certain to be larger; shared parts count each time
-   * @param allowed returns the real limit, and is called when `maxBytes` is reached. Reading then continues up to twice that limit, so that
-   * the caller can tell the exact size of an item that is a little too large
+   * @param maxBytes reading stops when its size (size.ts) is certain to be larger; shared parts
+   *   count each time
+   * @param allowed returns the real limit, and is called when `maxBytes` is reached. Reading then
+   *   continues up to twice that limit, so that the caller can tell the exact size of an item that
+   *   is a little too large
    * @returns undefined for an undefined item
    * @throws ValueError, and SizeError
    */
@@ -187,7 +195,8 @@ export class ValueReader {
     const path = this.#path
     const object: Record<string, Value> = {}
     for (let count = cursor.unsigned(); count > 0; count--) {
-      // An odd reference is an integer name n, as 2n + 1. An even one is an index i of `#names`, as 2(i + 1).
+      // An odd reference is an integer name n, as 2n + 1. An even one is an index i of `#names`, as
+      // 2(i + 1).
       const reference = cursor.unsigned()
       const key = reference % 2 === 1 ? String((reference - 1) / 2) : this.#names[reference / 2 - 1]
       if (key === undefined) throw this.#error('has a property without a name')
@@ -261,8 +270,9 @@ export class ValueReader {
     return value
   }
 
-  // A typed array's buffer is an object of its own and may be shared with an earlier typed array. Moves to its bytes, and returns their
-  // number. `back` is the offset at which to continue if the buffer is stored elsewhere.
+  // A typed array's buffer is an object of its own and may be shared with an earlier typed array.
+  // Moves to its bytes, and returns their number. `back` is the offset at which to continue if the
+  // buffer is stored elsewhere.
   #enterBuffer(): { size: number; back: number | undefined } {
     const cursor = this.#cursor
     const at = cursor.at
@@ -284,9 +294,10 @@ export class ValueReader {
     return { size, back }
   }
 
-  // Decodes a back reference by reading the original bytes again. So no two parts of a value are the same object, and the size counts each
-  // time. A reference to a part that is still open is a cycle. Rereading meets the same objects in the same order, so numbering restarts at
-  // the part's own index.
+  // Decodes a back reference by reading the original bytes again. So no two parts of a value are
+  // the same object, and the size counts each time. A reference to a part that is still open is a
+  // cycle. Rereading meets the same objects in the same order, so numbering restarts at the part's
+  // own index.
   #shared(index: number, depth: number): Value | undefined {
     const start = this.#starts[index]
     if (start === undefined || this.#open[index])

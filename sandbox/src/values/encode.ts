@@ -1,5 +1,6 @@
-// Encodes the host's values for the interpreter, in QuickJS's serialisation format (format.ts). A message is one encoded array of values.
-// Anything that is not a value, is nested too deeply or is too large is refused with its path.
+// Encodes the host's values for the interpreter, in QuickJS's serialisation format (format.ts). A
+// message is one encoded array of values. Anything that is not a value, is nested too deeply or is
+// too large is refused with its path.
 
 import { types } from 'node:util'
 import { TAG, VERSION } from './format.ts'
@@ -20,19 +21,26 @@ import {
   wellFormedName
 } from './value.ts'
 
-/** A value to encode, and the name it has in messages. Encoding stops when its size (size.ts) is certain to be above `maxBytes`. */
+/**
+ * A value to encode, and the name it has in messages. Encoding stops when its size (size.ts) is
+ * certain to be above `maxBytes`.
+ */
 export interface Part {
   readonly name: string
   readonly value: unknown
   readonly maxBytes: number
   /** A property of the value that is left out. */
   readonly without?: string | undefined
-  /** Levels that the host has put around the values in it, such as the list of siblings. They do not count towards VALUE_DEPTH. */
+  /**
+   * Levels that the host has put around the values in it, such as the list of siblings. They do not
+   * count towards VALUE_DEPTH.
+   */
   readonly wrapping?: number | undefined
 }
 
 /**
- * Encodes an array of the parts. `undefined` stands for itself as a part and is dropped as a property, as in JSON.
+ * Encodes an array of the parts. `undefined` stands for itself as a part and is dropped as a
+ * property, as in JSON.
  *
  * @throws ValueError, and SizeError when a part is larger than it may be
  */
@@ -60,7 +68,10 @@ function writeParts(messages: Messages, parts: readonly Part[]): void {
 
 export type Messages = typeof MESSAGES
 
-/** Writes messages part by part, without allocating a `Part` for each. Each message is prefixed with its length, as in a frame (machine/frame.ts). */
+/**
+ * Writes messages part by part, without allocating a `Part` for each. Each message is prefixed with
+ * its length, as in a frame (machine/frame.ts).
+ */
 const MESSAGES = {
   begin(parts: number): void {
     numbers.clear()
@@ -70,8 +81,9 @@ const MESSAGES = {
     body.unsigned(parts)
   },
 
-  // Accessors on objects are refused before they can run. Detecting them on arrays would take a descriptor lookup per element, so those do
-  // run. Whatever they do, the result must be a well-formed message or an error.
+  // Accessors on objects are refused before they can run. Detecting them on arrays would take a
+  // descriptor lookup per element, so those do run. Whatever they do, the result must be a
+  // well-formed message or an error.
   part(name: string, value: unknown, maxBytes: number, without?: string, wrapping = 0): void {
     spent = 0
     current.name = name
@@ -89,8 +101,9 @@ const MESSAGES = {
   },
 
   /**
-   * Ends a message, with an already encoded first part. It copies `first`, overwrites the length of its array with that of this message (one byte),
-   * and appends the other parts. These must have no properties, because only the names of `first` are kept.
+   * Ends a message, with an already encoded first part. It copies `first`, overwrites the length of
+   * its array with that of this message (one byte), and appends the other parts. These must have no
+   * properties, because only the names of `first` are kept.
    * @param first the message `[part]`
    */
   endAfter(first: Uint8Array): void {
@@ -132,8 +145,9 @@ function appendMessage(): void {
   frame.append(body)
 }
 
-// The encoder's state. It is synchronous and never re-entered. A message is VERSION, the number of its property names, these names, and its array.
-// `names` and `body` collect the last two, and `frame` the finished messages. `spent` is a lower bound of the current part's size.
+// The encoder's state. It is synchronous and never re-entered. A message is VERSION, the number of
+// its property names, these names, and its array. `names` and `body` collect the last two, and
+// `frame` the finished messages. `spent` is a lower bound of the current part's size.
 let encoding = false
 const frame = new Sink()
 const names = new Sink()
@@ -142,7 +156,9 @@ const body = new Sink()
 const numbers = new Map<string, number>()
 let spent = 0
 const current = { name: '', maxBytes: 0, without: undefined as string | undefined, wrapping: 0 }
-/** The path to the part that is being written, for errors: a property or an index for each depth. */
+/**
+ * The path to the part that is being written, for errors: a property or an index for each depth.
+ */
 const steps: Path = []
 
 function invalid(depth: number, problem: string): ValueError {
@@ -209,7 +225,8 @@ function writeBigint(value: bigint, depth: number): void {
 function writeObject(value: object, depth: number): void {
   if (depth >= VALUE_DEPTH + current.wrapping)
     throw invalid(depth, `is nested more than ${VALUE_DEPTH} levels deep`)
-  // A proxy's traps would run in the middle of encoding, and could return different results each time.
+  // A proxy's traps would run in the middle of encoding, and could return different results each
+  // time.
   if (types.isProxy(value)) throw invalid(depth, 'is a Proxy, which is not a value')
   if (value instanceof Uint8Array) writeBytes(value)
   else if (Array.isArray(value)) writeArray(value, depth)
@@ -307,7 +324,8 @@ function writeProperties(value: Record<string, unknown>, depth: number): void {
   if (count !== 0) throw invalid(depth, 'changed while it was read')
 }
 
-// How a message refers to a property name. Array indices below 2³⁰ are written as integers; all other names have an index in the table.
+// How a message refers to a property name. Array indices below 2³⁰ are written as integers; all
+// other names have an index in the table.
 function nameIndex(key: string): number {
   const code = key.charCodeAt(0)
   if (code <= 0x39 && code >= 0x30 && INTEGER_NAME.test(key)) {

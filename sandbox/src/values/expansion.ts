@@ -1,5 +1,6 @@
-// Computes the sizes (size.ts) that a message's items would have when decoded, without decoding them. An object that is referenced several times is
-// measured once and counted each time. So the work is linear in the message, however large the values would be.
+// Computes the sizes (size.ts) that a message's items would have when decoded, without decoding
+// them. An object that is referenced several times is measured once and counted each time. So the
+// work is linear in the message, however large the values would be.
 import { Cursor } from './cursor.ts'
 import { TAG } from './format.ts'
 import type { Outline } from './outline.ts'

@@ -1,15 +1,18 @@
-// The format in which values enter and leave the interpreter. It is QuickJS's own serialisation, which it reads and writes natively,
-// without running any of the object's code and without spending bytecode instructions.
+// The format in which values enter and leave the interpreter. It is QuickJS's own serialisation,
+// which it reads and writes natively, without running any of the object's code and without spending
+// bytecode instructions.
 //
 //   message  := VERSION count:leb (text of each property name)*  value
-//   value    := tag …        names are referred to by (index + 1) << 1, integer names by (number << 1) | 1
+//   value    := tag …        names are referred to by (index + 1) << 1, integer names by (number <<
+//                            1) | 1
 //   text     := (length << 1 | wide):leb  then one byte (Latin-1) or two bytes (UTF-16) a unit
 //   date     := TAG.date number
 //
-// QuickJS cannot serialise a Map or a Set, so two tags are our own (../machine/collections.ts). Apart from its tag, each is written like an
-// array, in which a Map's keys and values alternate.
+// QuickJS cannot serialise a Map or a Set, so two tags are our own (../machine/collections.ts).
+// Apart from its tag, each is written like an array, in which a Map's keys and values alternate.
 //
-// The format belongs to the pinned build of the interpreter (../wasm/layout.ts). It never leaves the process.
+// The format belongs to the pinned build of the interpreter (../wasm/layout.ts). It never leaves
+// the process.
 
 export const VERSION = 5
 

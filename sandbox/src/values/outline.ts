@@ -1,16 +1,20 @@
-// Validates a message, which is an array in QuickJS's serialisation format (format.ts), and finds the offsets of its items without building
-// any values. Each number here is an unsigned LEB128:
+// Validates a message, which is an array in QuickJS's serialisation format (format.ts), and finds
+// the offsets of its items without building any values. Each number here is an unsigned LEB128:
 //
 //   message      version byte · number of names · each property name as a text · the array
 //   text         length << 1 | isWide · a byte for each unit, or two if it is wide
-//   container    tag · count · the values (a Map's keys too). In an object each follows its name: (index + 1) << 1, or an odd number for an integer name
-//   Uint8Array   tag · kind · length · offset · a back reference, or a buffer: tag · length · maximal length · the bytes
+//   container    tag · count · the values (a Map's keys too). In an object each follows its name:
+//                (index + 1) << 1, or an odd number for an integer name
+//   Uint8Array   tag · kind · length · offset · a back reference, or a buffer: tag · length ·
+//                maximal length · the bytes
 //
-// The interpreter can serialise more than our values, and the walk refuses all of that. Of the other kinds, boxed primitives,
-// buffers and other typed arrays can occur in an outcome; bytecode, modules, templates and shared buffers are never written. The serialiser
-// itself refuses functions, symbols, proxies, accessors, errors and so on. Unknown tags are refused, never skipped.
+// The interpreter can serialise more than our values, and the walk refuses all of that. Of the
+// other kinds, boxed primitives, buffers and other typed arrays can occur in an outcome; bytecode,
+// modules, templates and shared buffers are never written. The serialiser itself refuses functions,
+// symbols, proxies, accessors, errors and so on. Unknown tags are refused, never skipped.
 //
-// The walk is linear in the bytes. It does not follow back references: the decoder, which expands them, counts their size (decode.ts).
+// The walk is linear in the bytes. It does not follow back references: the decoder, which expands
+// them, counts their size (decode.ts).
 import { FIXED_LENGTH, TAG, UINT8_ARRAY } from './format.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from './value.ts'
 
@@ -75,7 +79,8 @@ function endOfText(bytes: Uint8Array, start: number): number {
   return endOfUnsigned(bytes, start) + (head % 2 === 1 ? head - 1 : head / 2)
 }
 
-// How many values are left at each level that is open, and whether each of them has a name. Walks are synchronous, so they share these.
+// How many values are left at each level that is open, and whether each of them has a name. Walks
+// are synchronous, so they share these.
 const left = new Float64Array(VALUE_DEPTH + 1)
 const keyed = new Uint8Array(VALUE_DEPTH + 1)
 
@@ -98,7 +103,10 @@ class Walk implements Outline {
     return items
   }
 
-  /** Walks the whole message, and returns whether it is valid. @param items if given, receives every item */
+  /**
+   * Walks the whole message, and returns whether it is valid.
+   * @param items if given, receives every item
+   */
   message(items?: Item[]): boolean {
     const { bytes } = this
     const count = unsignedAt(bytes, 1)
@@ -144,7 +152,8 @@ class Walk implements Outline {
     if (reference % 2 === 0 && reference / 2 > this.names) this.names = reference / 2
   }
 
-  // Skips a primitive, or the header of a container. Returns false if it is invalid. Only a property or a whole item may be undefined.
+  // Skips a primitive, or the header of a container. Returns false if it is invalid. Only a
+  // property or a whole item may be undefined.
   #token(mustBeDefined: boolean): boolean {
     switch (this.bytes[this.at++]) {
       case TAG.null:

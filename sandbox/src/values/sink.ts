@@ -1,5 +1,5 @@
-// A growable buffer that is reused between calls. The encoders of QuickJS's format (format.ts) and of CBOR write into it, and so does the
-// rewriter (../wasm/rewrite.ts).
+// A growable buffer that is reused between calls. The encoders of QuickJS's format (format.ts) and
+// of CBOR write into it, and so does the rewriter (../wasm/rewrite.ts).
 import { copyBytes } from '@halley/model'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 
@@ -57,8 +57,9 @@ export class Sink {
   }
 
   /**
-   * Writes the start of a Map or a Set. Its count is padded to five bytes on purpose. A message may use heap in proportion to its length (INPUT in
-   * ../limits.ts), and an empty Map takes three times the heap of an empty array.
+   * Writes the start of a Map or a Set. Its count is padded to five bytes on purpose. A message may
+   * use heap in proportion to its length (INPUT in ../limits.ts), and an empty Map takes three
+   * times the heap of an empty array.
    */
   collection(tag: number, count: number): void {
     this.byte(tag)
@@ -66,7 +67,10 @@ export class Sink {
     this.byte(count >>> 28)
   }
 
-  /** Writes all that precedes the bytes of a Uint8Array: a view at offset 0, and the start of its own buffer. */
+  /**
+   * Writes all that precedes the bytes of a Uint8Array: a view at offset 0, and the start of its
+   * own buffer.
+   */
   uint8ArrayHead(length: number): void {
     for (const field of [TAG.typedArray, UINT8_ARRAY, length, 0, TAG.buffer, length, FIXED_LENGTH])
       this.unsigned(field)
@@ -98,7 +102,10 @@ export class Sink {
     this.length += length
   }
 
-  /** Writes twice the length, and the text as Latin-1. If it turns out to have other characters, it is written again as UTF-16, with 1 added to that number. */
+  /**
+   * Writes twice the length, and the text as Latin-1. If it turns out to have other characters, it
+   * is written again as UTF-16, with 1 added to that number.
+   */
   text(text: string): void {
     const { length } = text
     this.reserve(5 + 2 * length)

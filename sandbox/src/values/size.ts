@@ -1,6 +1,8 @@
-// The size of a value, as limits count it: its bytes in CBOR (RFC 8949), which is how nodes store and send it.
+// The size of a value, as limits count it: its bytes in CBOR (RFC 8949), which is how nodes store
+// and send it.
 //
-// The length of the interpreter's own format (format.ts) is not used: it writes a repeated name once, and a small number in two bytes.
+// The length of the interpreter's own format (format.ts) is not used: it writes a repeated name
+// once, and a small number in two bytes.
 import { halfBits } from '@halley/model'
 import { isArray, isCollection, itemsOf, type Value } from './value.ts'
 

@@ -1,4 +1,5 @@
-// The values that can enter and leave the sandbox: JSON values, byte arrays, big integers, dates, maps and sets.
+// The values that can enter and leave the sandbox: JSON values, byte arrays, big integers, dates,
+// maps and sets.
 import { types } from 'node:util'
 import { unboxed } from '@halley/model'
 
@@ -17,13 +18,22 @@ export type Value =
 
 export type PlainObject = { readonly [key: string]: Value }
 
-/** Stands for `undefined` in the arguments of a call or a message that a handler receives. Nowhere else may an array hold `undefined`. */
+/**
+ * Stands for `undefined` in the arguments of a call or a message that a handler receives. Nowhere
+ * else may an array hold `undefined`.
+ */
 export const UNDEFINED: Value = Object.freeze({})
 
-/** Levels of nesting that a value may have; a cap so that no recursion over values can overflow a stack. */
+/**
+ * Levels of nesting that a value may have; a cap so that no recursion over values can overflow a
+ * stack.
+ */
 export const VALUE_DEPTH = 64
 
-/** Bytes of a big integer. Turning one into decimal text takes time that grows with the square of its length. */
+/**
+ * Bytes of a big integer. Turning one into decimal text takes time that grows with the square of
+ * its length.
+ */
 export const BIGINT_BYTES = 1024
 
 /** An invalid value, with the path to the offending part. */
@@ -34,7 +44,10 @@ export class ValueError extends Error {
   }
 }
 
-/** A value exceeds its size limit. Unless `isExact` is set, `used` is the size at which encoding or decoding stopped. */
+/**
+ * A value exceeds its size limit. Unless `isExact` is set, `used` is the size at which encoding or
+ * decoding stopped.
+ */
 export class SizeError extends Error {
   readonly used: number
   readonly allowed: number
@@ -49,10 +62,15 @@ export class SizeError extends Error {
   }
 }
 
-/** Thrown from any depth of a walk or a translation, to abandon a value that it does not support. */
+/**
+ * Thrown from any depth of a walk or a translation, to abandon a value that it does not support.
+ */
 export const UNUSUAL = new Error('the value is not supported here')
 
-/** The result of a walk or a translation, or undefined if it was abandoned. A ValueError means that its input ends early. */
+/**
+ * The result of a walk or a translation, or undefined if it was abandoned. A ValueError means that
+ * its input ends early.
+ */
 export function unlessUnusual<T>(walk: () => T): T | undefined {
   try {
     return walk()
@@ -62,7 +80,11 @@ export function unlessUnusual<T>(walk: () => T): T | undefined {
   }
 }
 
-/** Returns the property name. @throws ValueError if it has a lone surrogate, which would change as soon as it is written as UTF-8 */
+/**
+ * Returns the property name.
+ * @throws ValueError if it has a lone surrogate, which would change as soon as it is written as
+ *   UTF-8
+ */
 export function wellFormedName(name: string): string {
   if (name.isWellFormed()) return name
   const path = `the property name ${JSON.stringify(name)}`
@@ -125,7 +147,10 @@ export function isCollection(value: unknown): value is Collection {
   return value instanceof Map || value instanceof Set
 }
 
-/** The members of a Set, or a Map's keys and values, alternating. It runs no method that the collection itself defines. */
+/**
+ * The members of a Set, or a Map's keys and values, alternating. It runs no method that the
+ * collection itself defines.
+ */
 export function itemsOf(collection: Collection): Value[] {
   if (collection instanceof Set)
     return [...Set.prototype.values.call(collection)].map((member, _, all) =>
@@ -138,8 +163,9 @@ export function itemsOf(collection: Collection): Value[] {
 }
 
 /**
- * The place of a part in a value: the value's name, and then a property, an index, or a place in a Map or a Set for each level. Codecs keep it as a
- * stack, and join it only for an error, since errors are rare.
+ * The place of a part in a value: the value's name, and then a property, an index, or a place in a
+ * Map or a Set for each level. Codecs keep it as a stack, and join it only for an error, since
+ * errors are rare.
  */
 export type Path = (string | number | { readonly isMap: boolean; index: number })[]
 

@@ -1,15 +1,17 @@
-// The WebAssembly functions that rewrite.ts appends to the QuickJS binary: an allocator that counts and limits memory, and the stack guard.
+// The WebAssembly functions that rewrite.ts appends to the QuickJS binary: an allocator that counts
+// and limits memory, and the stack guard.
 //
-// QuickJS takes its allocator as four function pointers, so the machine can substitute these. A chunk's real size is in the four bytes
-// before it (dlmalloc's header: the size and three flag bits). So the count is exact for a million tiny objects as well as for one large
-// buffer. The interpreter's own count (the second word of its allocator state, parameter 0) is updated too, because it triggers garbage
-// collection.
+// QuickJS takes its allocator as four function pointers, so the machine can substitute these. A
+// chunk's real size is in the four bytes before it (dlmalloc's header: the size and three flag
+// bits). So the count is exact for a million tiny objects as well as for one large buffer. The
+// interpreter's own count (the second word of its allocator state, parameter 0) is updated too,
+// because it triggers garbage collection.
 //
-// An allocation beyond the limit traps. The program cannot catch that, and none of the interpreter's rarely tested out-of-memory paths
-// runs.
+// An allocation beyond the limit traps. The program cannot catch that, and none of the
+// interpreter's rarely tested out-of-memory paths runs.
 //
-// These functions need no metering code (probes): they do not loop, and call only each other and the binary's own allocator, which never
-// calls back.
+// These functions need no metering code (probes): they do not loop, and call only each other and
+// the binary's own allocator, which never calls back.
 import { u32 } from './bytes.ts'
 import { type Meter, meterIndex } from './globals.ts'
 import { EMPTY, I32, OP, TRAP_IF } from './instructions.ts'
@@ -47,7 +49,8 @@ export const APPENDED = [
 export function appendedFunctions(places: AppendedPlaces): AppendedFunction[] {
   const functions = {
     deepen: { parameters: 1, results: 0, locals: 0, code: deepen() },
-    // Every call of malloc and realloc in the binary goes to these two, which only track the heap's high-water mark.
+    // Every call of malloc and realloc in the binary goes to these two, which only track the heap's
+    // high-water mark.
     malloc: { parameters: 1, results: 1, locals: 2, code: tracking(places.malloc, [0]) },
     realloc: { parameters: 2, results: 1, locals: 2, code: tracking(places.realloc, [0, 1]) },
     'allocator.malloc': { parameters: 2, results: 1, locals: 2, code: countedMalloc(places) },
@@ -181,11 +184,13 @@ function setTotal(value: number[]): number[] {
   ]
 }
 
-// A chunk is at most this much larger than the request: header, rounding, and a remainder too small for a chunk.
+// A chunk is at most this much larger than the request: header, rounding, and a remainder too small
+// for a chunk.
 const OVERHEAD = 24
 
-// Traps if an allocation would exceed the limit. `bytes` is the local with the requested size; `returned` is the local with the size of the
-// chunk that realloc frees. The sum has 64 bits, because a program may request up to 4 GiB.
+// Traps if an allocation would exceed the limit. `bytes` is the local with the requested size;
+// `returned` is the local with the size of the chunk that realloc frees. The sum has 64 bits,
+// because a program may request up to 4 GiB.
 function refuseBeyondLimit(bytes: number, returned?: number): number[] {
   const used = returned === undefined ? TOTAL : [...TOTAL, ...get(returned), OP.i32Sub]
   return [

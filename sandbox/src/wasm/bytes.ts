@@ -1,5 +1,5 @@
-// Reads and writes the primitive encodings of the WebAssembly binary format: LEB128 integers, names and vectors. The rewriter (rewrite.ts)
-// uses them to insert metering code into the QuickJS binary.
+// Reads and writes the primitive encodings of the WebAssembly binary format: LEB128 integers, names
+// and vectors. The rewriter (rewrite.ts) uses them to insert metering code into the QuickJS binary.
 import { RewriteError } from './errors.ts'
 
 export class Reader {

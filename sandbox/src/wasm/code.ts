@@ -1,5 +1,6 @@
-// All WebAssembly instructions of the QuickJS binary, decoded once into flat tables, because the passes of the rewriter (rewrite.ts) walk
-// them several times. An instruction is named by its index in these tables.
+// All WebAssembly instructions of the QuickJS binary, decoded once into flat tables, because the
+// passes of the rewriter (rewrite.ts) walk them several times. An instruction is named by its index
+// in these tables.
 import { Reader } from './bytes.ts'
 import { readOperand } from './instructions.ts'
 import type { BinaryModule, FunctionBody } from './sections.ts'
@@ -11,7 +12,9 @@ export interface Code {
   readonly start: Uint32Array
   readonly opcode: Uint8Array
   readonly operand: Int32Array
-  /** How many functions are imported: they come first in the numbering, and have no instructions. */
+  /**
+   * How many functions are imported: they come first in the numbering, and have no instructions.
+   */
   readonly imported: number
   readonly functions: readonly FunctionCode[]
 }

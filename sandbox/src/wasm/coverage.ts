@@ -1,18 +1,21 @@
-// Finds, in one pass over a WebAssembly function of the interpreter, where it needs probes. A probe is inserted code that charges the
-// handler a "step", and traps when its steps run out. The aim is to insert few probes, and still leave no way to run for long without
-// passing one.
+// Finds, in one pass over a WebAssembly function of the interpreter, where it needs probes. A probe
+// is inserted code that charges the handler a "step", and traps when its steps run out. The aim is
+// to insert few probes, and still leave no way to run for long without passing one.
 //
-// The function's body and each loop in it are scopes. A scope is *covered* at a point if every path to that point from the scope's start
-// (for a loop: from its header, in the current iteration) passes a probe. Two rules make the step count an upper bound on the work:
+// The function's body and each loop in it are scopes. A scope is *covered* at a point if every path
+// to that point from the scope's start (for a loop: from its header, in the current iteration)
+// passes a probe. Two rules make the step count an upper bound on the work:
 //
-//   1. A call that may run for long is made only where the function's own scope is covered, or if the callee is certain to
-//      pass a probe itself. So recursion is counted.
-//   2. A branch goes back to a loop's header only where that loop's scope is covered. So iteration is counted.
+//   1. A call that may run for long is made only where the function's own scope is covered, or if
+//      the callee is certain to pass a probe itself. So recursion is counted.
+//   2. A branch goes back to a loop's header only where that loop's scope is covered. So iteration
+//      is counted.
 //
-// The analysis needs only one number. A probe covers all enclosing scopes, so the covered scopes are always the outermost ones, and
-// `covered` counts them. Where paths merge, the minimum applies. Loops need no second pass, because whatever is covered on entry stays
-// covered on every back edge. Unreachable code counts as fully covered. The dispatch site and bulk operations always have probes of their
-// own.
+// The analysis needs only one number. A probe covers all enclosing scopes, so the covered scopes
+// are always the outermost ones, and `covered` counts them. Where paths merge, the minimum applies.
+// Loops need no second pass, because whatever is covered on entry stays covered on every back edge.
+// Unreachable code counts as fully covered. The dispatch site and bulk operations always have
+// probes of their own.
 //
 //     func                            covered 0 of 1 scope
 //       loop                                  0 of 2
@@ -21,7 +24,8 @@
 //       end                                   1 of 1
 //       call_indirect                                   the function is covered: no probe
 //       loop                                  1 of 2
-//         br_if 0                                       not covered: spends a step when it goes back
+//         br_if 0                                       not covered: spends a step when it goes
+//                                                       back
 //       end
 //     end
 import { branchTargets, type Code, type FunctionCode } from './code.ts'
@@ -38,14 +42,20 @@ export interface ProbeSite {
 export interface Coverage {
   /** In the order of the code. */
   readonly sites: readonly ProbeSite[]
-  /** Whether every call of the function passes a probe before it returns, and before it makes a call that may run for long. */
+  /**
+   * Whether every call of the function passes a probe before it returns, and before it makes a call
+   * that may run for long.
+   */
   readonly certain: boolean
 }
 
 /** What is known about a callee: `bounded` (placement.ts), `certain` as above, or nothing. */
 export type Callee = 'bounded' | 'certain' | 'unknown'
 
-/** A function entry, or a loop iteration with calls, also pays for the bounded functions that it calls. */
+/**
+ * A function entry, or a loop iteration with calls, also pays for the bounded functions that it
+ * calls.
+ */
 const STEPS = { entry: 2, pass: 1, passWithCalls: 2 } as const
 
 /**
@@ -60,7 +70,8 @@ export function coverage(
 ): Coverage {
   const { sites, certain, needsEntry } = walk(code, body, callee, dispatch, 0)
   if (!needsEntry) return { sites, certain }
-  // A call breaks rule 1, so the function gets a probe at its entry. That changes the coverage, so the function is walked again.
+  // A call breaks rule 1, so the function gets a probe at its entry. That changes the coverage, so
+  // the function is walked again.
   const probe: ProbeSite = { at: body.first, place: 'entry', steps: STEPS.entry }
   return { sites: [probe, ...walk(code, body, callee, dispatch, 1).sites], certain: true }
 }

@@ -1,11 +1,13 @@
 // Finds the one place where QuickJS fetches its next bytecode instruction.
 //
-// The interpreter is one function with one `switch (opcode)`. Compiled, the switch is a single br_table that has as many targets as there
-// are opcodes, fed by one byte loaded through the program counter:
+// The interpreter is one function with one `switch (opcode)`. Compiled, the switch is a single
+// br_table that has as many targets as there are opcodes, fed by one byte loaded through the
+// program counter:
 //
 //     local.get pc ; i32.load8_u ; local.tee opcode ; i32.const 1 ; i32.sub ; br_table (243 targets)
 //
-// Counting there counts bytecode instructions exactly. The search requires exactly one such site in the whole binary.
+// Counting there counts bytecode instructions exactly. The search requires exactly one such site in
+// the whole binary.
 import { type Code, matches } from './code.ts'
 import { RewriteError } from './errors.ts'
 import { OP } from './instructions.ts'

@@ -1,7 +1,9 @@
-// Reads the JavaScript engine: the build of QuickJS that quickjs-emscripten would load. The console has a browser's version of this file.
+// Reads the JavaScript engine: the build of QuickJS that quickjs-emscripten would load. The console
+// has a browser's version of this file.
 //
-// The library's own instance of the engine cannot be used, because the sandbox rewrites the binary first and gives it imports of its own.
-// So the library's loader is stopped as soon as it reveals the file's path.
+// The library's own instance of the engine cannot be used, because the sandbox rewrites the binary
+// first and gives it imports of its own. So the library's loader is stopped as soon as it reveals
+// the file's path.
 import { readFile } from 'node:fs/promises'
 
 /** The bytes of the installed interpreter. */

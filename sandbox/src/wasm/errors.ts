@@ -1,5 +1,6 @@
-// Errors for an interpreter binary that the sandbox refuses. Metering depends on the exact binary, so an unknown one must never run: a
-// dependency update has to fail loudly here, not silently disable the meter.
+// Errors for an interpreter binary that the sandbox refuses. Metering depends on the exact binary,
+// so an unknown one must never run: a dependency update has to fail loudly here, not silently
+// disable the meter.
 
 /** docs/reference/errors.md is generated from this table. */
 export const REWRITE_ERRORS = {

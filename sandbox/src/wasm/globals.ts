@@ -1,5 +1,6 @@
-// The meters, which count what a handler uses: mutable WebAssembly globals that rewrite.ts adds to the QuickJS binary, in this order, and
-// exports by these names. The host sets and reads them; only code that the rewriter inserted changes them while a program runs.
+// The meters, which count what a handler uses: mutable WebAssembly globals that rewrite.ts adds to
+// the QuickJS binary, in this order, and exports by these names. The host sets and reads them; only
+// code that the rewriter inserted changes them while a program runs.
 import { u32 } from './bytes.ts'
 
 export const METERS = [
@@ -7,7 +8,10 @@ export const METERS = [
   'instructions',
   /** Native steps left. Below zero: exhausted. */
   'steps',
-  /** The lowest stack pointer so far: everything from here up to the resting stack pointer may have been written. */
+  /**
+   * The lowest stack pointer so far: everything from here up to the resting stack pointer may have
+   * been written.
+   */
   'stackLow',
   /** The stack pointer may not go below this. */
   'stackLimit',
@@ -23,13 +27,19 @@ export const METERS = [
   'heapTop',
   /** The interpreter's program counter when the instructions ran out. */
   'programCounter',
-  /** Not a counter: the pointer to the host function that rewrites the text of each error's stack (../machine/turns.ts). */
+  /**
+   * Not a counter: the pointer to the host function that rewrites the text of each error's stack
+   * (../machine/turns.ts).
+   */
   'stackHook'
 ] as const
 
 export type Meter = (typeof METERS)[number]
 
-/** The index of a meter among the globals, as it is written in an instruction. The stack pointer comes first. */
+/**
+ * The index of a meter among the globals, as it is written in an instruction. The stack pointer
+ * comes first.
+ */
 export function meterIndex(meter: Meter): number[] {
   return u32(1 + METERS.indexOf(meter))
 }

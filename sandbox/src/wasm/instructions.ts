@@ -1,5 +1,6 @@
-// The WebAssembly instructions that the rewriter (rewrite.ts) can decode when it adds metering to the QuickJS binary. Any other is refused,
-// because a wrong guess at its length would corrupt the decoding of everything after it.
+// The WebAssembly instructions that the rewriter (rewrite.ts) can decode when it adds metering to
+// the QuickJS binary. Any other is refused, because a wrong guess at its length would corrupt the
+// decoding of everything after it.
 import type { Reader } from './bytes.ts'
 import { RewriteError } from './errors.ts'
 
@@ -65,8 +66,9 @@ export const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 export const MEMORY_FILL = [OP.bulk, BULK.memoryFill, 0]
 
 /**
- * Steps over the immediates of an instruction, whose opcode has just been read. Returns its first index or constant: a local, global,
- * function, label depth, an i32, the count of a br_table's targets, or the second opcode of a bulk instruction.
+ * Steps over the immediates of an instruction, whose opcode has just been read. Returns its first
+ * index or constant: a local, global, function, label depth, an i32, the count of a br_table's
+ * targets, or the second opcode of a bulk instruction.
  */
 export function readOperand(reader: Reader, opcode: number): number {
   const start = reader.at - 1
@@ -117,7 +119,8 @@ const INDEXED = flags([
   OP.globalSet
 ])
 
-// unreachable, nop, else, end, return, drop, select, and the numeric instructions up to the sign extensions.
+// unreachable, nop, else, end, return, drop, select, and the numeric instructions up to the sign
+// extensions.
 const BARE = flags([0x00, 0x01, 0x05, 0x0b, 0x0f, 0x1a, 0x1b, ...range(0x45, 0xc4)])
 
 // A table of opcodes: faster than a set, and every instruction of the binary is looked up.
@@ -159,7 +162,8 @@ export const OPERANDS = (() => {
   set(1, 0, 0x1a, OP.localSet, OP.globalSet)
   set(3, 1, 0x1b)
   set(2, 0, ...range(OP.i32Store, OP.i64Store32))
-  // Comparisons and arithmetic are binary, except the unary ones below: loads, zero tests, bit counts, roots and conversions.
+  // Comparisons and arithmetic are binary, except the unary ones below: loads, zero tests, bit
+  // counts, roots and conversions.
   set(2, 1, ...range(0x46, 0xa6))
   set(1, 1, OP.localTee, ...range(OP.i32Load, 0x35))
   set(1, 1, OP.i32Eqz, 0x50, ...range(0x67, 0x69), ...range(0x79, 0x7b))

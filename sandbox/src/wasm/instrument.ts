@@ -1,11 +1,13 @@
-// The last pass of the rewriter (rewrite.ts): writes the body of each WebAssembly function with its probes (metering code) inserted. The
-// code between two probes is copied unchanged.
+// The last pass of the rewriter (rewrite.ts): writes the body of each WebAssembly function with its
+// probes (metering code) inserted. The code between two probes is copied unchanged.
 //
-// There are three kinds of insertions: counters of steps and instructions, checks of the stack's depth, and "dirty marks", which record the
-// blocks of the heap that a call has modified, so that only those need to be restored.
+// There are three kinds of insertions: counters of steps and instructions, checks of the stack's
+// depth, and "dirty marks", which record the blocks of the heap that a call has modified, so that
+// only those need to be restored.
 //
-// In `instrument`, `at` is an instruction's index in the tables of `code`, and `copied` the byte offset up to which the binary has been written. Probes
-// keep their values in locals that are appended to the function's own: `scratch`, and `operands` for those of a store.
+// In `instrument`, `at` is an instruction's index in the tables of `code`, and `copied` the byte
+// offset up to which the binary has been written. Probes keep their values in locals that are
+// appended to the function's own: `scratch`, and `operands` for those of a store.
 import { Sink } from '../values/sink.ts'
 import { Reader, u32 } from './bytes.ts'
 import { type Code, endOf, type FunctionCode } from './code.ts'
@@ -29,7 +31,10 @@ export interface Instrumentation {
   readonly deepen: number
   /** The br_table with which QuickJS picks its next bytecode. Instructions are counted there. */
   readonly dispatch: DispatchSite
-  /** Where each function counts steps: at its `entry`, `before` a branch, or only when a br_if is `taken`. */
+  /**
+   * Where each function counts steps: at its `entry`, `before` a branch, or only when a br_if is
+   * `taken`.
+   */
   readonly sites: Placement
   /** Calls of the first function become calls of the second. */
   readonly redirected: ReadonlyMap<number, number>
@@ -44,7 +49,10 @@ export interface ProbeCounts {
   loops: number
   bulk: number
   stack: number
-  /** Dirty marks: `before` an instruction for stores whose address is in a local, and `alone` with each other store. */
+  /**
+   * Dirty marks: `before` an instruction for stores whose address is in a local, and `alone` with
+   * each other store.
+   */
   marks: number
 }
 

@@ -1,16 +1,19 @@
-// Dirty marks record which parts of the interpreter's WebAssembly memory were written, so that resetting it after a handler copies only
-// those. This is card marking, as in garbage collectors.
+// Dirty marks record which parts of the interpreter's WebAssembly memory were written, so that
+// resetting it after a handler copies only those. This is card marking, as in garbage collectors.
 //
-// Memory is divided into blocks of 256 bytes. Each block has a mark: a byte in a table, which is in the linear memory too. The rewriter
-// inserts code that marks what the interpreter stores. The host marks its own writes (`markWritten`).
+// Memory is divided into blocks of 256 bytes. Each block has a mark: a byte in a table, which is in
+// the linear memory too. The rewriter inserts code that marks what the interpreter stores. The host
+// marks its own writes (`markWritten`).
 //
 //     local.get 3   i32.const 1   i32.store 0          plain stores: both addresses start at local 3
 //     local.get 3   i32.const 2   i32.store 4
-//     mark (local 3)                                   one mark for both, before the next branch or call
+//     mark (local 3)                                   one mark for both, before the next branch or
+//                                                      call
 //
-// So a mark may be missing after a trap, and then everything is restored (machine/image.ts). The same holds if the table was written to. No
-// code of the interpreter does that, but a bug in it might let a program do it. Marks come after their stores, so the last store into the
-// table leaves a mark that belongs to the table itself.
+// So a mark may be missing after a trap, and then everything is restored (machine/image.ts). The
+// same holds if the table was written to. No code of the interpreter does that, but a bug in it
+// might let a program do it. Marks come after their stores, so the last store into the table leaves
+// a mark that belongs to the table itself.
 import { s32, u32 } from './bytes.ts'
 import type { Code, FunctionCode } from './code.ts'
 import {
@@ -32,12 +35,18 @@ const SHIFT = 8
 export const MARKS = {
   /** From an address to its block. */
   shift: SHIFT,
-  /** The table is in the lower part of the C stack's 5 MiB. The stack itself uses at most the top 1 MiB. */
+  /**
+   * The table is in the lower part of the C stack's 5 MiB. The stack itself uses at most the top
+   * 1 MiB.
+   */
   table: 0x10_0000,
   /** A mark for each block of 16 MiB. A larger memory has a longer table. */
   tableBytes: 0x100_0000 >> SHIFT,
   blockBytes: 1 << SHIFT,
-  /** A mark also covers this many bytes past its block, so one mark suffices for this many bytes from any address. */
+  /**
+   * A mark also covers this many bytes past its block, so one mark suffices for this many bytes
+   * from any address.
+   */
   beyond: 64
 } as const
 
@@ -61,17 +70,22 @@ interface Marked {
   readonly offset: number
 }
 
-/** Finds the local behind each store's address. Stores in the function's own frame are left out: the stack is cleared up to its lowest pointer. */
+/**
+ * Finds the local behind each store's address. Stores in the function's own frame are left out: the
+ * stack is cleared up to its lowest pointer.
+ */
 export function markSites(code: Code, body: FunctionCode): MarkSites {
   const frame = frameOf(code, body)
   const before: (Marked & { at: number })[] = []
   const alone = new Set<number>()
   // For each operand on the stack, the local that it was read from. Deeper operands are unknown.
   const operands: number[] = []
-  // Stores that are not marked yet, by the local with their address: their least and greatest offset.
+  // Stores that are not marked yet, by the local with their address: their least and greatest
+  // offset.
   const open = new Map<number, { readonly min: number; readonly max: number }>()
 
-  // Places the mark for the open stores of a local. That is due before control flow, before the local changes, and when one mark cannot cover more.
+  // Places the mark for the open stores of a local. That is due before control flow, before the
+  // local changes, and when one mark cannot cover more.
   const close = (at: number, local: number) => {
     const offsets = open.get(local)
     if (offsets === undefined) return
@@ -98,7 +112,8 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
   for (let at = body.first; at < body.afterLast; at++) {
     const opcode = code.opcode[at]!
     const operand = code.operand[at]!
-    // How many operands the instruction pops, or ELSEWHERE for control flow. Under the prefix `bulk`, copy and fill pop three; the others convert one.
+    // How many operands the instruction pops, or ELSEWHERE for control flow. Under the prefix
+    // `bulk`, copy and fill pop three; the others convert one.
     const takes = opcode === OP.bulk ? (isBulk(operand) ? 3 : 1) : OPERANDS.takes[opcode]!
     if (takes === ELSEWHERE) {
       if (open.size > 0) for (const local of [...open.keys()]) close(at, local)
@@ -148,7 +163,8 @@ export function storeLocals(first: number): StoreLocals {
   return { address: first, i32: first + 1, i64: first + 2, f32: first + 3, f64: first + 4 }
 }
 
-// i32.store, i64.store, f32.store, f64.store, i32.store8, i32.store16, i64.store8, i64.store16, i64.store32
+// i32.store, i64.store, f32.store, f64.store, i32.store8, i32.store16, i64.store8, i64.store16,
+// i64.store32
 const STORES = ['i32', 'i64', 'f32', 'f64', 'i32', 'i32', 'i64', 'i64', 'i64'] as const
 
 /** A store that is marked alone. @param offset what the instruction adds to its address */
@@ -211,7 +227,8 @@ export function markedBulk(
       ...bulk
     ],
     ...[...bytes, OP.if, EMPTY, ...markAt(last)],
-    // The blocks before the last: fill(table + block(to), 1, block(last) - block(to)). Like the mark above, it is skipped if the length is 0.
+    // The blocks before the last: fill(table + block(to), 1, block(last) - block(to)). Like the
+    // mark above, it is skipped if the length is 0.
     ...[...to, ...BLOCK, OP.i32Const, ...s32(MARKS.table), OP.i32Add, OP.i32Const, 1],
     ...[...last, ...BLOCK, ...to, ...BLOCK, OP.i32Sub, ...MEMORY_FILL, OP.end]
   ]

@@ -1,6 +1,6 @@
-// Loads the QuickJS binary, checks its hash and adds the metering. That takes a fifth of a second, so the bundled program does it when it
-// is built, and has another version of this file that only reads the result
-// (packages/tools/cli/bin/bundle.ts).
+// Loads the QuickJS binary, checks its hash and adds the metering. That takes a fifth of a second,
+// so the bundled program does it when it is built, and has another version of this file that only
+// reads the result (packages/tools/cli/bin/bundle.ts).
 import { createHash } from 'node:crypto'
 import { readInterpreter } from './engine.ts'
 import { RewriteError } from './errors.ts'

@@ -1,6 +1,7 @@
-// The probes: the metering code that rewrite.ts inserts into the QuickJS binary, as WebAssembly bytes. Each updates a counter (globals.ts),
-// and traps when a budget is exhausted. Instructions count bytecodes, and steps count native work. Each probe leaves the operand stack as
-// the original code would. `scratch` is a spare local.
+// The probes: the metering code that rewrite.ts inserts into the QuickJS binary, as WebAssembly
+// bytes. Each updates a counter (globals.ts), and traps when a budget is exhausted. Instructions
+// count bytecodes, and steps count native work. Each probe leaves the operand stack as the original
+// code would. `scratch` is a spare local.
 import { s32, u32 } from './bytes.ts'
 import { meterIndex } from './globals.ts'
 import { EMPTY, OP, TRAP_IF } from './instructions.ts'
@@ -45,12 +46,16 @@ function subtractAndTest(left: number[], scratch: number, cost: readonly number[
   ]
 }
 
-/** Bytes that one step pays for in a bulk copy or fill: about what a loop of one step moves in the same time. */
+/**
+ * Bytes that one step pays for in a bulk copy or fill: about what a loop of one step moves in the
+ * same time.
+ */
 const BULK_BYTES_PER_STEP = 64
 
 /**
- * Before a memory.copy or memory.fill: takes the length off the stack, and pays one step, and one more for every 64 bytes. A
- * length has at most 26 bits left after the shift, so the cost is never negative.
+ * Before a memory.copy or memory.fill: takes the length off the stack, and pays one step, and one
+ * more for every 64 bytes. A length has at most 26 bits left after the shift, so the cost is never
+ * negative.
  */
 export function countBulk(scratch: number): number[] {
   const left = meterIndex('steps')
@@ -73,7 +78,10 @@ export function countBulk(scratch: number): number[] {
   ]
 }
 
-/** A write to the stack pointer that also records a new maximum depth. @param deepen the index of the stack guard (appended.ts) */
+/**
+ * A write to the stack pointer that also records a new maximum depth.
+ * @param deepen the index of the stack guard (appended.ts)
+ */
 export function setStackPointer(scratch: number, stackPointer: number, deepen: number): number[] {
   const value = u32(scratch)
   return [

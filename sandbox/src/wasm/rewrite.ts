@@ -1,4 +1,5 @@
-// The rewriter: takes the WebAssembly binary of the QuickJS interpreter and returns one that meters itself. It inserts counters ("probes") and hooks:
+// The rewriter: takes the WebAssembly binary of the QuickJS interpreter and returns one that meters
+// itself. It inserts counters ("probes") and hooks:
 //
 //   dispatch site             spends one bytecode instruction                   dispatch.ts
 //   function entries, loops   spend native steps, where a bound needs it        placement.ts, coverage.ts
@@ -8,8 +9,9 @@
 //   stores                    mark what was written                             marks.ts
 //   the stack of an error     passes through the host                           ../machine/turns.ts
 //
-// Everything else is copied byte for byte. New globals, functions and exports go after the existing ones, so no index changes. The result
-// is validated by the engine before it is returned. docs/internals/sandbox.md explains why this bounds the running time.
+// Everything else is copied byte for byte. New globals, functions and exports go after the existing
+// ones, so no index changes. The result is validated by the engine before it is returned.
+// docs/internals/sandbox.md explains why this bounds the running time.
 import { Sink } from '../values/sink.ts'
 import { APPENDED, type AppendedFunction, appendedFunctions } from './appended.ts'
 import { name, Reader, s32, u32 } from './bytes.ts'

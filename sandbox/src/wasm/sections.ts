@@ -1,5 +1,6 @@
-// Parses the outer structure of a WebAssembly binary: its sections, signatures, imports and exports, and where each function's body lies.
-// This is the first step of the rewriter (rewrite.ts), which inserts metering code into the QuickJS binary.
+// Parses the outer structure of a WebAssembly binary: its sections, signatures, imports and
+// exports, and where each function's body lies. This is the first step of the rewriter
+// (rewrite.ts), which inserts metering code into the QuickJS binary.
 import { Reader } from './bytes.ts'
 import { RewriteError } from './errors.ts'
 

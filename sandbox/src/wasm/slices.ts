@@ -1,5 +1,5 @@
-// Cooperative time slicing for long computations. The work is a generator that yields where it can be interrupted, and its caller decides
-// whether to pause there.
+// Cooperative time slicing for long computations. The work is a generator that yields where it can
+// be interrupted, and its caller decides whether to pause there.
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'

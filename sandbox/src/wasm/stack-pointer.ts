@@ -1,9 +1,10 @@
-// For the rewriter (rewrite.ts): finds the interpreter's writes to the C stack pointer that can deepen the stack. Only those need a stack
-// guard.
+// For the rewriter (rewrite.ts): finds the interpreter's writes to the C stack pointer that can
+// deepen the stack. Only those need a stack guard.
 //
-// A function that needs a frame starts with `stackPointer = frame = stackPointer - size`, and most end with `stackPointer = frame + size`.
-// If nothing else writes to `frame`, the second restores the pointer's value at entry, which was already checked. Every other write is
-// assumed to deepen the stack.
+// A function that needs a frame starts with `stackPointer = frame = stackPointer - size`, and most
+// end with `stackPointer = frame + size`. If nothing else writes to `frame`, the second restores
+// the pointer's value at entry, which was already checked. Every other write is assumed to deepen
+// the stack.
 import { type Code, type FunctionCode, matches } from './code.ts'
 import { OP } from './instructions.ts'
 
@@ -31,7 +32,10 @@ interface Frame {
 const ENTER: readonly number[] = [OP.globalGet, OP.i32Const, OP.i32Sub, OP.localTee, OP.globalSet]
 const RESTORE: readonly number[] = [OP.localGet, OP.i32Const, OP.i32Add]
 
-/** The frame that is set up before the function's first branch or block, and therefore on every path. */
+/**
+ * The frame that is set up before the function's first branch or block, and therefore on every
+ * path.
+ */
 export function frameOf(code: Code, body: FunctionCode): Frame | undefined {
   let entered = body.first
   while (entered < body.afterLast && !matches(code, entered, ENTER)) {

@@ -1,5 +1,5 @@
-// The part of the engine's WebAssembly interface that the sandbox uses. The project compiles without the DOM's types,
-// where TypeScript otherwise keeps it.
+// The part of the engine's WebAssembly interface that the sandbox uses. The project compiles
+// without the DOM's types, where TypeScript otherwise keeps it.
 
 declare namespace WebAssembly {
   class Module {

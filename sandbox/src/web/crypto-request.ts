@@ -1,4 +1,5 @@
-// Reads the arguments of a handler's `crypto.subtle` call on the host. A handler can replace the built-ins that build them, so each field is checked.
+// Reads the arguments of a handler's `crypto.subtle` call on the host. A handler can replace the
+// built-ins that build them, so each field is checked.
 import { isPlainObject, type PlainObject, type Value } from '../values/value.ts'
 
 const HASHES = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']

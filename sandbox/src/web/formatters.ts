@@ -1,10 +1,14 @@
-// Creates the host's objects of `Intl`, and caches them, because creating one takes as long as fifty uses.
+// Creates the host's objects of `Intl`, and caches them, because creating one takes as long as
+// fifty uses.
 //
-// An event pays for each formatter the first time that it uses it, whether or not the thread has it already. So the steps of an event do not
-// depend on what other objects have run before.
+// An event pays for each formatter the first time that it uses it, whether or not the thread has it
+// already. So the steps of an event do not depend on what other objects have run before.
 import { LRUCache } from 'lru-cache'
 
-/** Steps for creating a formatter, including what its first use prepares. A DateTimeFormat takes 130 to 300 µs, and PluralRules 100 µs. */
+/**
+ * Steps for creating a formatter, including what its first use prepares. A DateTimeFormat takes 130
+ * to 300 µs, and PluralRules 100 µs.
+ */
 const CREATION_STEPS = {
   Collator: 20_000,
   DateTimeFormat: 80_000,
@@ -27,18 +31,24 @@ export const LOCALE_STEPS = 2_000
 const DEFAULT_LOCALE = 'en-US'
 const DEFAULT_ZONE = 'UTC'
 
-/** Limits: the characters of one locale or option, the locales in a list, and the characters of all locales and options together. */
+/**
+ * Limits: the characters of one locale or option, the locales in a list, and the characters of all
+ * locales and options together.
+ */
 const TEXT_CHARACTERS = 100
 const LOCALES = 32
 const KEY_CHARACTERS = 4_096
 
-/** Formatters that a thread keeps, and those that one event may use before it pays for them again. The largest take 50 KB. */
+/**
+ * Formatters that a thread keeps, and those that one event may use before it pays for them again.
+ * The largest take 50 KB.
+ */
 const CACHED = 256
 const PER_EVENT = 128
 
 /**
- * V8 does not count the memory of ICU, and would let a gigabyte of evicted formatters wait for a collection. It does count a
- * buffer, so each formatter is cached with one. Nothing writes to it.
+ * V8 does not count the memory of ICU, and would let a gigabyte of evicted formatters wait for a
+ * collection. It does count a buffer, so each formatter is cached with one. Nothing writes to it.
  */
 const BALLAST_BYTES = 131_072
 
@@ -52,14 +62,20 @@ export function isKind(name: unknown): name is Kind {
 export class Formatters {
   readonly #paid = new Map<string, object>()
   readonly #spend: (steps: number) => void
-  /** The last formatter. A sort asks for the same one each time, and comparing its key is faster than hashing it. */
+  /**
+   * The last formatter. A sort asks for the same one each time, and comparing its key is faster
+   * than hashing it.
+   */
   #last: { kind: Kind; key: string; formatter: object } | undefined
 
   constructor(spend: (steps: number) => void) {
     this.#spend = spend
   }
 
-  /** @param key `[locales, options]` as JSON @throws RangeError and TypeError, as the constructor does */
+  /**
+   * @param key `[locales, options]` as JSON
+   * @throws RangeError and TypeError, as the constructor does
+   */
   get(kind: Kind, key: string): object {
     if (this.#last?.kind !== kind || this.#last.key !== key)
       this.#last = { kind, key, formatter: this.#find(kind, key) }
@@ -97,12 +113,18 @@ export function constructorOf(kind: Kind): Constructor {
   return (Intl as object as Record<Kind, Constructor>)[kind]
 }
 
-/** Appends the default locale. Otherwise an unknown locale would fall back on that of the operating system. */
+/**
+ * Appends the default locale. Otherwise an unknown locale would fall back on that of the operating
+ * system.
+ */
 export function withDefault(locales: readonly string[]): string[] {
   return [...locales, DEFAULT_LOCALE]
 }
 
-/** Parses `[locales, options]`. @throws RangeError if it is too large to pass to ICU, and TypeError if it has another shape */
+/**
+ * Parses `[locales, options]`.
+ * @throws RangeError if it is too large to pass to ICU, and TypeError if it has another shape
+ */
 export function readKey(key: string): { locales: string[]; options: object } {
   if (key.length > KEY_CHARACTERS)
     throw new RangeError('the locales and options of Intl are too long')

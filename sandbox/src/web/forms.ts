@@ -1,13 +1,18 @@
-// Parses the body of a form for `formData()` (../guest/web/forms.js). Anybody may send one, and a search in the interpreter would cost
-// instructions for each byte that looks like the start of a delimiter. Here the price of a file depends on its length alone.
+// Parses the body of a form for `formData()` (../guest/web/forms.js). Anybody may send one, and a
+// search in the interpreter would cost instructions for each byte that looks like the start of a
+// delimiter. Here the price of a file depends on its length alone.
 //
-// Text is UTF-8 if it is valid as such, and otherwise windows-1252, which is what browsers write for Latin-1. A declared charset is no help: browsers
-// declare none, and some clients declare Latin-1 whatever they send.
+// Text is UTF-8 if it is valid as such, and otherwise windows-1252, which is what browsers write
+// for Latin-1. A declared charset is no help: browsers declare none, and some clients declare
+// Latin-1 whatever they send.
 import { isUtf8 } from 'node:buffer'
 import type { Value } from '../values/value.ts'
 import type { Services } from './services.ts'
 
-/** Steps per part, and per byte of its headers. The price of reading the operands covers the search for delimiters. */
+/**
+ * Steps per part, and per byte of its headers. The price of reading the operands covers the search
+ * for delimiters.
+ */
 const PART_STEPS = 1_000
 const HEADER_STEPS = 20
 /** Per byte of a field that is no file. */
@@ -51,7 +56,8 @@ export function parseUrlencoded(body: Uint8Array, { spend }: Services): Value {
 }
 
 /**
- * The names and the values of a multipart form, or null if it is malformed. A file is `[filename, type, start, end]`.
+ * The names and the values of a multipart form, or null if it is malformed. A file is
+ * `[filename, type, start, end]`.
  * @param type the Content-Type, which has the boundary
  */
 export function parseMultipart(type: string, body: Uint8Array, { spend }: Services): Value {
@@ -90,8 +96,9 @@ function textOf(bytes: Uint8Array): string {
 }
 
 /**
- * Where the next occurrence ends, or -1. A delimiter has a CR only as its first byte, so partial matches do not overlap, and the time is
- * linear. `Buffer.indexOf` compares from the end, and is quadratic for a long boundary.
+ * Where the next occurrence ends, or -1. A delimiter has a CR only as its first byte, so partial
+ * matches do not overlap, and the time is linear. `Buffer.indexOf` compares from the end, and is
+ * quadratic for a long boundary.
  */
 function endOf(body: Uint8Array, sought: Uint8Array, from: number): number {
   const first = sought[0]

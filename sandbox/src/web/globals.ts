@@ -1,8 +1,10 @@
-// Chooses the web globals that an object's code gets: `console`, `URL`, `TextEncoder` and others. Each group is a script in ../guest/web, and is
-// installed only for code that mentions one of its names, so other objects pay nothing. They are ordinary writable globals, which code may
-// replace or shadow.
+// Chooses the web globals that an object's code gets: `console`, `URL`, `TextEncoder` and others.
+// Each group is a script in ../guest/web, and is installed only for code that mentions one of its
+// names, so other objects pay nothing. They are ordinary writable globals, which code may replace
+// or shadow.
 //
-// The default export of a script holds its globals. ../guest/host.d.ts declares the services that it can import.
+// The default export of a script holds its globals. ../guest/host.d.ts declares the services that
+// it can import.
 import {
   BYTE_METHODS,
   declaredRules,
@@ -27,8 +29,8 @@ const GROUPS = [
 ] as const
 
 /**
- * These groups would change what stored code means, so a bundle asks for them by name, in a comment that the bundler writes
- * (packages/dht/model/src/bundle.ts). Later ones may use earlier ones.
+ * These groups would change what stored code means, so a bundle asks for them by name, in a comment
+ * that the bundler writes (packages/dht/model/src/bundle.ts). Later ones may use earlier ones.
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url', 'uint8array'],
@@ -39,8 +41,8 @@ const ON_REQUEST = [
 const WITH_EXCEPTIONS = ['base64', 'clone', 'random', 'subtle', 'scope', 'events']
 
 /**
- * There are two implementations of streams: a small one and the standard one. Code without these names cannot tell them apart:
- * it can only pass a body on, iterate it or cancel it.
+ * There are two implementations of streams: a small one and the standard one. Code without these
+ * names cannot tell them apart: it can only pass a body on, iterate it or cancel it.
  */
 const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|tee)\b/
 
@@ -51,16 +53,23 @@ export interface Globals {
   readonly installers: readonly string[]
   readonly rules: number
   readonly hasStandardStreams: boolean
-  /** Whether they include the types of `crdt`, which are no web global, but are installed in the same way (../guest/crdt). */
+  /**
+   * Whether they include the types of `crdt`, which are no web global, but are installed in the
+   * same way (../guest/crdt).
+   */
   readonly hasCrdt: boolean
 }
 
-/** The globals that the code mentions or asks for, under the rules that it declares (packages/dht/model/src/rules.ts). */
+/**
+ * The globals that the code mentions or asks for, under the rules that it declares
+ * (packages/dht/model/src/rules.ts).
+ */
 export function globalsFor(code: string): Globals {
   const mentioned: string[] = GROUPS.filter(([names]) => names.test(code)).map(
     ([, script]) => script
   )
-  // Packages test for these methods, so a bundle has to ask for them. Plain code has no bundler to do that.
+  // Packages test for these methods, so a bundle has to ask for them. Plain code has no bundler to
+  // do that.
   if (!isBundle(code) && BYTE_METHODS.test(code)) mentioned.push('uint8array')
   const requested = requestedGroups(code)
   const groups = [
@@ -72,8 +81,9 @@ export function globalsFor(code: string): Globals {
     groups.unshift('exception')
   if (groups.includes('events') && meaningOf(code).followsDom)
     groups.splice(groups.indexOf('events'), 0, 'dom')
-  // The standard streams are a large library, so code that cannot tell the difference keeps the small ones. A workflow never does, because
-  // its runs may be resumed with code that mentions other names.
+  // The standard streams are a large library, so code that cannot tell the difference keeps the
+  // small ones. A workflow never does, because its runs may be resumed with code that mentions
+  // other names.
   const hasStandardStreams =
     isStandard && groups.includes('streams') && (isWorkflow(code) || STREAM_NAMES.test(code))
   const installers = groups.flatMap((group) => {
@@ -87,7 +97,10 @@ export function globalsFor(code: string): Globals {
   return { installers, rules, hasStandardStreams, hasCrdt }
 }
 
-/** The same globals and `crdt`. A bundle that imports the types finds them under a symbol, so it leaves that name to its author. */
+/**
+ * The same globals and `crdt`. A bundle that imports the types finds them under a symbol, so it
+ * leaves that name to its author.
+ */
 export function withGlobalCrdt(globals: Globals): Globals {
   const types = globals.hasCrdt ? [] : [guestScript('crdt/main')]
   const name = "() => ({ crdt: globalThis[Symbol.for('halley.crdt')] })"

@@ -1,7 +1,9 @@
-// The host's side of `Intl` (../guest/web/intl.js): runs the methods of formatters, and charges for them. The operands are untrusted, as in
-// operations.ts. The prices are the slowest measured cost, at 5 ns a step.
-// A request is `[kind, key, method, operands]`. `kind` names a constructor, such as `NumberFormat`, and `key` is its `[locales, options]` as JSON, by which
-// formatters.ts caches the formatter. The method `check` only creates the formatter, so that wrong options throw.
+// The host's side of `Intl` (../guest/web/intl.js): runs the methods of formatters, and charges for
+// them. The operands are untrusted, as in operations.ts. The prices are the slowest measured cost,
+// at 5 ns a step.
+// A request is `[kind, key, method, operands]`. `kind` names a constructor, such as `NumberFormat`,
+// and `key` is its `[locales, options]` as JSON, by which formatters.ts caches the formatter. The
+// method `check` only creates the formatter, so that wrong options throw.
 import type { Value } from '../values/value.ts'
 import {
   constructorOf,
@@ -56,7 +58,10 @@ const LOCALE_PARTS =
     ' '
   )
 
-/** @returns `{ value }`, or `{}` for undefined @throws RangeError and TypeError, which are meant for the handler */
+/**
+ * @returns `{ value }`, or `{}` for undefined
+ * @throws RangeError and TypeError, which are meant for the handler
+ */
 export function intl([kind, key, method, operands]: readonly Value[], services: Services): Value {
   if (typeof key !== 'string' || typeof method !== 'string' || !Array.isArray(operands))
     throw new TypeError('Intl cannot read this argument')
@@ -151,7 +156,10 @@ function ofLocale(
   return Reflect.get(asked, `get${name}`)?.call(asked)
 }
 
-/** The nearest locale that ICU has. ICU never forgets a locale whose lists it has looked up, so made-up ones would fill the node's memory. */
+/**
+ * The nearest locale that ICU has. ICU never forgets a locale whose lists it has looked up, so
+ * made-up ones would fill the node's memory.
+ */
 function nearestKnown({
   baseName,
   collation,

@@ -1,7 +1,8 @@
-// The part of `crypto.subtle` (subtle.ts) that uses public and private keys. The host keeps no keys: a handler holds each as a JWK, and
-// passes it with every request.
+// The part of `crypto.subtle` (subtle.ts) that uses public and private keys. The host keeps no
+// keys: a handler holds each as a JWK, and passes it with every request.
 //
-// A key decides how long OpenSSL works. So its kind and its size are checked, and paid for, before OpenSSL sees it.
+// A key decides how long OpenSSL works. So its kind and its size are checked, and paid for, before
+// OpenSSL sees it.
 import {
   constants,
   createPrivateKey,
@@ -69,9 +70,14 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 
 /** OpenSSL's decoders and encoders of DER take up to 0.5 ms. */
 const DER_STEPS = 100_000
-/** Steps for a signature with an RSA key of 2,048 bits. The cost grows with the cube of the size. */
+/**
+ * Steps for a signature with an RSA key of 2,048 bits. The cost grows with the cube of the size.
+ */
 const RSA_SIGNATURE_STEPS = 600_000
-/** The public exponent is nearly always 65,537. A longer one would make each check as slow as a signature. */
+/**
+ * The public exponent is nearly always 65,537. A longer one would make each check as slow as a
+ * signature.
+ */
 const EXPONENT_BYTES = 4
 
 const NUMBERS = ['x', 'y', 'n', 'e', 'd', 'p', 'q', 'dp', 'dq', 'qi']

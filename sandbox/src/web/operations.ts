@@ -1,7 +1,8 @@
-// The host's side of the web globals (globals.ts): the implementations of URLs, encodings and base64, and random bytes.
+// The host's side of the web globals (globals.ts): the implementations of URLs, encodings and
+// base64, and random bytes.
 //
-// The operands come from a handler, so they are untrusted and may have any type. The handler pays in advance, in steps of its budget. A
-// step represents 4 to 5 ns.
+// The operands come from a handler, so they are untrusted and may have any type. The handler pays
+// in advance, in steps of its budget. A step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
 import { WARNING_PREFIX } from '@halley/model'
 import { unknownName } from '@halley/model/spelling'
@@ -13,7 +14,10 @@ import { operateForRun } from './runs.ts'
 import { FAILURE_STEPS, type Services, settled } from './services.ts'
 import { subtle } from './subtle.ts'
 
-/** Per character of a URL or query. Escaping may make nine of one, and the result holds each part up to three times. */
+/**
+ * Per character of a URL or query. Escaping may make nine of one, and the result holds each part up
+ * to three times.
+ */
 export const URL_STEPS = 60
 /** Per pair of a query. */
 const PAIR_STEPS = 200
@@ -38,7 +42,10 @@ const URL_PARTS = [
   'hash'
 ] as const
 
-/** The result of an operation, or null if its input is invalid. The overloads of `host` in ../guest/host.d.ts name each operation's operands. */
+/**
+ * The result of an operation, or null if its input is invalid. The overloads of `host` in
+ * ../guest/host.d.ts name each operation's operands.
+ */
 export function operate([name, ...operands]: readonly Value[], services: Services): Value {
   const [first, second, third, fourth] = operands
   const text = typeof first === 'string' ? first : ''
@@ -141,7 +148,10 @@ export function isPair(pair: unknown): pair is [string, string] {
 /** Other encodings depend on how Node.js was built, and replicas must agree. */
 const ENCODINGS = ['utf-8', 'utf-16le']
 
-/** The text with its byte order mark, and how many bytes were read. A stream leaves an incomplete character for the next chunk. */
+/**
+ * The text with its byte order mark, and how many bytes were read. A stream leaves an incomplete
+ * character for the next chunk.
+ */
 function decode(bytes: Uint8Array, isUtf8: boolean, fatal: boolean, isStream: boolean): Value {
   const end = bytes.length - (isStream ? (isUtf8 ? incompleteUtf8 : incompleteUtf16)(bytes) : 0)
   const decoder = new TextDecoder(isUtf8 ? 'utf-8' : 'utf-16le', { fatal, ignoreBOM: true })
@@ -175,7 +185,8 @@ function partsOf(url: URL): Value {
   return Object.fromEntries(URL_PARTS.map((part) => [part, url[part]]))
 }
 
-// SHA-256 of the whole seed, in counter mode. Math.random is no source for this: it has 64 bits of state, which its results reveal.
+// SHA-256 of the whole seed, in counter mode. Math.random is no source for this: it has 64 bits of
+// state, which its results reveal.
 function randomBytes(length: number, draw: number, { spend, seed }: Services): Uint8Array {
   const count = Math.ceil(length / 32)
   spend(BLOCK_STEPS * count)

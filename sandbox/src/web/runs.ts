@@ -1,5 +1,6 @@
-// The host operations that the engine of workflows calls (../guest/workflows/). They hash the content of steps, and run turns: stretches of the workflow's
-// function in which the time and the random seed come from an entry of the journal, and not from the event.
+// The host operations that the engine of workflows calls (../guest/workflows/). They hash the
+// content of steps, and run turns: stretches of the workflow's function in which the time and the
+// random seed come from an entry of the journal, and not from the event.
 import { hash } from 'node:crypto'
 import { instanceKey, ModelError, parseDuration } from '@halley/model'
 import { encodedSize } from '../values/size.ts'
@@ -10,8 +11,9 @@ import type { Pause, Services } from './services.ts'
 const DIGEST_STEPS = 4
 
 /**
- * The overloads of `host` in ../guest/host.d.ts name each operation's operands. `continue` runs a turn. One that is too long for an event returns a
- * `Pause`, from which the next event continues. `begin` gives the journal's next entry the whole of the limits.
+ * The overloads of `host` in ../guest/host.d.ts name each operation's operands. `continue` runs a
+ * turn. One that is too long for an event returns a `Pause`, from which the next event continues.
+ * `begin` gives the journal's next entry the whole of the limits.
  */
 export function operateForRun(
   name: Value | undefined,
@@ -71,7 +73,10 @@ function unlessInvalid(parse: () => Value): Value {
 /** The end of a frame in a stack, such as `at pay (order.ts:12:5)`. */
 const FRAME = /\.[cm]?[jt]sx?:\d{1,9}:\d{1,9}\)/
 
-/** Journals store the digest, so it must not depend on the interpreter's format, or change with a release. */
+/**
+ * Journals store the digest, so it must not depend on the interpreter's format, or change with a
+ * release.
+ */
 function digestOf(value: Value): { digest: string; hasStack: boolean } {
   let hasStack = false
   const text = JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {

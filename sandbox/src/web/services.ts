@@ -1,8 +1,11 @@
-// What the host's implementations of web globals get from the event that runs, and how they hand an error back to it.
+// What the host's implementations of web globals get from the event that runs, and how they hand an
+// error back to it.
 import type { Value } from '../values/value.ts'
 import type { Formatters } from './formatters.ts'
 
-/** A turn of a workflow runs all pending promise jobs with this seed and time (../machine/turns.ts). */
+/**
+ * A turn of a workflow runs all pending promise jobs with this seed and time (../machine/turns.ts).
+ */
 export interface Turn {
   readonly seed: string
   readonly time: number
@@ -11,7 +14,10 @@ export interface Turn {
   readonly pause: Pause | undefined
 }
 
-/** Where a turn has paused: the state of `Math.random`, its draws of random bytes, and the steps of its entry so far. */
+/**
+ * Where a turn has paused: the state of `Math.random`, its draws of random bytes, and the steps of
+ * its entry so far.
+ */
 export type Pause = { seed: string; random: bigint; draws: number; steps: number }
 
 export interface Services {
@@ -20,13 +26,25 @@ export interface Services {
   /** The event's seed. */
   seed(): string
   readonly formatters: Formatters
-  /** For a workflow: runs or continues a turn. Returns the steps left for further entries in this event, or where the turn has paused. */
+  /**
+   * For a workflow: runs or continues a turn. Returns the steps left for further entries in this
+   * event, or where the turn has paused.
+   */
   takeTurn(turn: Turn): number | Pause | null
-  /** Whether the running code of a workflow is inside `comet.cleanup`. An argument changes that, and the result is what it was before. */
+  /**
+   * Whether the running code of a workflow is inside `comet.cleanup`. An argument changes that, and
+   * the result is what it was before.
+   */
   inCleanup(isCleanup: boolean | undefined): boolean
-  /** For a workflow: gives the next entry of its journal the whole of the limits. Returns false if it has to wait for another event. */
+  /**
+   * For a workflow: gives the next entry of its journal the whole of the limits. Returns false if
+   * it has to wait for another event.
+   */
   beginEntry(isReplay: boolean): boolean
-  /** For a workflow: the messages of the promises that were rejected since the last call, and that nothing has handled. */
+  /**
+   * For a workflow: the messages of the promises that were rejected since the last call, and that
+   * nothing has handled.
+   */
   takeRejections(): string[]
   /** In a turn: numbers the next draw of random bytes. Undefined outside a turn. */
   nextDraw(): number | undefined
@@ -35,7 +53,10 @@ export interface Services {
 /** Steps for the exception of an invalid input, whose stack the host records. */
 export const FAILURE_STEPS = 5_000
 
-/** The further steps for an Ed25519 signature that has to be checked in JavaScript, which takes 1.5 ms. */
+/**
+ * The further steps for an Ed25519 signature that has to be checked in JavaScript, which takes
+ * 1.5 ms.
+ */
 export const SMALL_ORDER_STEPS = 500_000
 
 /** The result, or else the error as `{ error, message, isOfLibrary }`, for the script to throw. */
@@ -50,7 +71,8 @@ export function settled(compute: () => Value, { spend }: Services): Value {
     return {
       error: name === 'Error' ? 'OperationError' : name,
       message: message.slice(0, 256).toWellFormed(),
-      // Node.js gives its errors a code in text. Their classes are not those of the web's standards.
+      // Node.js gives its errors a code in text. Their classes are not those of the web's
+      // standards.
       isOfLibrary: typeof code === 'string'
     }
   }

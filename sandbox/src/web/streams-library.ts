@@ -1,4 +1,5 @@
-// Reads `web-streams-polyfill` as text, for the interpreter. The console's build replaces this file by one that contains the text.
+// Reads `web-streams-polyfill` as text, for the interpreter. The console's build replaces this file
+// by one that contains the text.
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 

@@ -1,5 +1,6 @@
-// The host's side of `crypto.subtle` (../guest/web/subtle.js), for hashes and secret keys. The requests are untrusted, as in operations.ts, and
-// their bytes have been paid for when they were copied.
+// The host's side of `crypto.subtle` (../guest/web/subtle.js), for hashes and secret keys. The
+// requests are untrusted, as in operations.ts, and their bytes have been paid for when they were
+// copied.
 import {
   createCipheriv,
   createDecipheriv,
@@ -19,7 +20,10 @@ const SETUP_STEPS = 2_000
 /** Per iteration of PBKDF2 or HKDF and block of their output: 0.2 to 0.7 µs. */
 const ROUND_STEPS = 150
 
-/** @returns `{ value }` @throws DOMException, TypeError and the errors of OpenSSL, which are meant for the handler */
+/**
+ * @returns `{ value }`
+ * @throws DOMException, TypeError and the errors of OpenSSL, which are meant for the handler
+ */
 export function subtle([operation, fields]: readonly Value[], { spend }: Services): Value {
   spend(SETUP_STEPS)
   const value = compute(operation, new CryptoRequest(fields), spend)

@@ -1,13 +1,20 @@
-// The type of an attack, and helpers to write one: `module` for a whole module, `get` for the body of an onGet.
+// The type of an attack, and helpers to write one: `module` for a whole module, `get` for the body
+// of an onGet.
 import type { ErrorCode, Invocation } from '../../src/index.ts'
 import { event } from '../support.ts'
 
 export interface Attack {
   /** What it tries, in a sentence or two. */
   readonly tries: string
-  /** What may stop each of its cases; 'ok' where one may also end in peace, having harmed nobody but itself. */
+  /**
+   * What may stop each of its cases; 'ok' where one may also end in peace, having harmed nobody but
+   * itself.
+   */
   readonly stoppedBy: readonly (ErrorCode | 'ok')[]
-  /** Variants, by name: the source of a module whose onGet is called once, or invocations one at a time. */
+  /**
+   * Variants, by name: the source of a module whose onGet is called once, or invocations one at a
+   * time.
+   */
   readonly cases: Readonly<Record<string, string | readonly Step[]>>
 }
 

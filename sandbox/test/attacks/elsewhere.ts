@@ -1,5 +1,5 @@
-// Prints how each step of each attack ends, from the last attack to the first. attacks.test.ts starts this as a process, and compares what
-// it prints with its own results.
+// Prints how each step of each attack ends, from the last attack to the first. attacks.test.ts
+// starts this as a process, and compares what it prints with its own results.
 import { createSandbox } from '../../src/index.ts'
 import { comparable } from '../support.ts'
 import { invocationOf, stepsOf } from './attack.ts'

@@ -1,10 +1,12 @@
-// How an attack is judged. Every case runs three times: in a worker of the sandbox that has not seen it, there again, and
-// in a machine of this thread that loads it again. Then
+// How an attack is judged. Every case runs three times: in a worker of the sandbox that has not
+// seen it, there again, and in a machine of this thread that loads it again. Then
 //
-// - what stopped it is one of the typed errors that the attack names, and what it answered is what the attack expects;
+// - what stopped it is one of the typed errors that the attack names, and what it answered is what
+//   the attack expects;
 // - what it used is within the limits, and each run used the same and answered the same;
 // - the next invocation of another object answers byte for byte what it answers in a fresh sandbox;
-// - and after that invocation the linear memory is byte for byte what it was when no attack had run before it.
+// - and after that invocation the linear memory is byte for byte what it was when no attack had run
+//   before it.
 import {
   createSandbox,
   type EventType,
@@ -65,7 +67,8 @@ export class Examiner {
 
   static async open(): Promise<Examiner> {
     const local = await localSandbox(SANDBOX_LIMITS.imageBytes)
-    // From a fresh image, from a restored one, and from one that has its state: as it will be from then on.
+    // From a fresh image, from a restored one, and from one that has its state: as it will be from
+    // then on.
     for (let round = 0; round < 3; round++) await testify(local)
     return new Examiner(await createSandbox({ workers: 1 }), local, await testify(local))
   }
@@ -83,8 +86,9 @@ export class Examiner {
   }
 
   /**
-   * What is wrong after something ran in this thread's machine; empty when nothing is. Constants may only change when it was
-   * stopped in the middle of anything, because only then are they restored.
+   * What is wrong after something ran in this thread's machine; empty when nothing is. Constants
+   * may only change when it was stopped in the middle of anything, because only then are they
+   * restored.
    */
   async disturbed(last: Outcome | undefined): Promise<string[]> {
     const problems: string[] = []
@@ -139,8 +143,9 @@ export class Examiner {
 const CONSTANT_BYTES = 65_536
 
 /**
- * Below the first constant lies nothing. An interpreter that is asked where it was when a budget ran out, in the middle of
- * something, may write there through a null pointer; after a failure this is copied back before anything else runs.
+ * Below the first constant lies nothing. An interpreter that is asked where it was when a budget
+ * ran out, in the middle of something, may write there through a null pointer; after a failure this
+ * is copied back before anything else runs.
  */
 const NOBODYS_BYTES = 1024
 

@@ -1,5 +1,6 @@
-// A sandbox whose machine runs in this thread, so that tests can look at the linear memory behind it. Everything else is
-// the sandbox as it is: the same checks on the way in, the same machine, the same reading of the outcome.
+// A sandbox whose machine runs in this thread, so that tests can look at the linear memory behind
+// it. Everything else is the sandbox as it is: the same checks on the way in, the same machine, the
+// same reading of the outcome.
 import { createSandbox, type Sandbox } from '../../src/index.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { Pool } from '../../src/pool/pool.ts'
@@ -10,7 +11,10 @@ export interface LocalSandbox extends Sandbox {
   readonly memory: Uint8Array
 }
 
-/** @param imageBytes how many bytes of heap images to keep; with 0 each code is loaded again when another ran before it */
+/**
+ * @param imageBytes how many bytes of heap images to keep; with 0 each code is loaded again when
+ *   another ran before it
+ */
 export async function localSandbox(imageBytes: number): Promise<LocalSandbox> {
   const { machine, memory } = openMachine(await meteredInterpreter(), imageBytes)
   const start = Pool.start

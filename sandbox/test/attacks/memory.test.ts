@@ -1,7 +1,8 @@
 // The process gets its memory back: after every attack has run again and again, nothing has grown.
 //
-// In a process of its own, because the garbage collector has to be called. The machine runs in that process's only thread, where its memory
-// can be seen, and keeps few images, so that its cache is not mistaken for a leak.
+// In a process of its own, because the garbage collector has to be called. The machine runs in that
+// process's only thread, where its memory can be seen, and keeps few images, so that its cache is
+// not mistaken for a leak.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
@@ -19,7 +20,10 @@ interface Memory {
 const ROUNDS = 3
 const IMAGE_BYTES = 1_000_000
 
-/** Stopped early: here an attack need not last, as long as it takes what it can get. attacks.test.ts lets each use up its budget. */
+/**
+ * Stopped early: here an attack need not last, as long as it takes what it can get. attacks.test.ts
+ * lets each use up its budget.
+ */
 const SHORT = { steps: 200_000 }
 
 async function measure(): Promise<Memory[]> {
@@ -54,7 +58,8 @@ if (process.argv.includes('--print')) {
       { encoding: 'utf8' }
     )
     const [, second, last] = JSON.parse(printed) as Memory[]
-    // The first round fills what may be filled: caches of bounded size, and what the engine compiled.
+    // The first round fills what may be filled: caches of bounded size, and what the engine
+    // compiled.
     for (const [figure, max] of [
       ['heapUsed', 4_000_000],
       ['external', 2_000_000],

@@ -1,5 +1,6 @@
-// Every function that an object can reach, called with hostile receivers and arguments: each call ends typed, within its
-// limits, the same way twice, and leaves nothing behind. `npm run fuzz -- --sweep` makes all calls instead of some.
+// Every function that an object can reach, called with hostile receivers and arguments: each call
+// ends typed, within its limits, the same way twice, and leaves nothing behind.
+// `npm run fuzz -- --sweep` makes all calls instead of some.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { ExaminerThread } from './thread.ts'

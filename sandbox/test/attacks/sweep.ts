@@ -1,8 +1,10 @@
-// A sweep over the built-ins: everything that can be reached from the global object, and from the hidden prototypes of
-// generators, iterators and async functions, is called with hostile receivers and arguments.
+// A sweep over the built-ins: everything that can be reached from the global object, and from the
+// hidden prototypes of generators, iterators and async functions, is called with hostile receivers
+// and arguments.
 //
-// The object under test walks its own world, so a new built-in of the interpreter is swept without being listed here. One
-// call is one invocation: caller.payload says which function, which receiver, which arguments.
+// The object under test walks its own world, so a new built-in of the interpreter is swept without
+// being listed here. One call is one invocation: caller.payload says which function, which
+// receiver, which arguments.
 
 import type { Outcome } from '../../src/index.ts'
 import { DEFAULT_LIMITS } from '../../src/limits.ts'
@@ -103,7 +105,10 @@ const SWEEPER = module`
     }
   }`
 
-/** The walk happens once, at load, and takes more than loading is given. The calls themselves have the default limits. */
+/**
+ * The walk happens once, at load, and takes more than loading is given. The calls themselves have
+ * the default limits.
+ */
 const SWEEP_LIMITS = { loadInstructions: 1_000_000 } as const
 
 export interface Call {
@@ -165,7 +170,10 @@ function unnamed(outcome: Outcome): string {
   return comparable(outcome).replace(/"chain":"\d+"/, '"chain":')
 }
 
-/** The calls of the daily sweep: a function with a third of the receivers, the arguments drawn by a fixed rule. */
+/**
+ * The calls of the daily sweep: a function with a third of the receivers, the arguments drawn by a
+ * fixed rule.
+ */
 export function* someCalls(which: number, things: number): Generator<Call> {
   for (let first = which % 3; first < things; first += 3) {
     const second = (first * 7 + which * 3) % things

@@ -1,5 +1,6 @@
-// A thread of its own for the examiner, with as much native stack as the sandbox gives its workers and some more: how
-// deep the interpreter may recurse must be decided by its meters, wherever it runs.
+// A thread of its own for the examiner, with as much native stack as the sandbox gives its workers
+// and some more: how deep the interpreter may recurse must be decided by its meters, wherever it
+// runs.
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker } from 'node:worker_threads'

@@ -1,4 +1,5 @@
-// Fuzzes the byte parsers. Each must refuse damaged input with its own error, never hang, and never read past the end.
+// Fuzzes the byte parsers. Each must refuse damaged input with its own error, never hang, and never
+// read past the end.
 import * as fc from 'fast-check'
 import type { Value } from '../../src/index.ts'
 import { ValueReader } from '../../src/values/decode.ts'
@@ -72,7 +73,8 @@ export function checkMessage(bytes: Uint8Array): string[] {
 
 /** What is wrong with how a damaged interpreter is rewritten. */
 export function checkBinary(binary: Uint8Array, mutations: readonly Mutation[]): string[] {
-  // Bytes are only replaced: taking some out would spoil every section behind them, and the first would refuse it all.
+  // Bytes are only replaced: taking some out would spoil every section behind them, and the first
+  // would refuse it all.
   const bytes = binary.slice()
   for (const { at, kind, with: drawn } of mutations) {
     const place = Math.floor(at * bytes.length)

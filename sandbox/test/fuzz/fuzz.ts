@@ -1,4 +1,5 @@
-// The fuzzer: draws cases, checks the invariants, shrinks what breaks them. Everything follows from the seed.
+// The fuzzer: draws cases, checks the invariants, shrinks what breaks them. Everything follows from
+// the seed.
 import * as fc from 'fast-check'
 import { readInterpreter } from '../../src/wasm/engine.ts'
 import { stepsOf } from '../attacks/attack.ts'
@@ -25,7 +26,10 @@ export interface Progress {
   readonly slowest: Slowest
 }
 
-/** A kind of case: draws one and tells what is wrong. A case shows itself as source where it has one. */
+/**
+ * A kind of case: draws one and tells what is wrong. A case shows itself as source where it has
+ * one.
+ */
 interface Kind {
   readonly name: string
   readonly runs: number
@@ -96,7 +100,8 @@ async function kindsOf(invariants: Invariants): Promise<Kind[]> {
   const sources = attacks.flatMap(({ attack }) =>
     Object.values(attack.cases).flatMap((steps) => stepsOf(steps).map(({ code }) => code))
   )
-  // Long ones spend their time in the same place; short ones are read by the parser from end to end.
+  // Long ones spend their time in the same place; short ones are read by the parser from end to
+  // end.
   const short = sources.filter(({ length }) => length < 2000)
   const anySource = fc.oneof(fc.constantFrom(...short), anyModule)
   const binary = new Uint8Array(await readInterpreter())

@@ -1,5 +1,6 @@
-// The invariants of every invocation, whatever the object. A module runs in two machines: one that caches images of code and state, and one
-// that loads everything each time. `check` returns the violations.
+// The invariants of every invocation, whatever the object. A module runs in two machines: one that
+// caches images of code and state, and one that loads everything each time. `check` returns the
+// violations.
 
 import type { Invocation, Limits, Outcome } from '../../src/index.ts'
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '../../src/limits.ts'
@@ -27,7 +28,10 @@ const RAISED: Partial<Limits> = Object.fromEntries(
 /** Never to be seen, whatever an object does. */
 const FAILURES = ['SANDBOX_FAULT', 'WALL_CLOCK_EXCEEDED', 'BUSY', 'CLOSED']
 
-/** Milliseconds in the worker that the derivations of the limits promise, and what fails on a machine with other work. */
+/**
+ * Milliseconds in the worker that the derivations of the limits promise, and what fails on a
+ * machine with other work.
+ */
 export const BAR_MS = 50
 const FAILING_MS = 10 * BAR_MS
 
@@ -107,7 +111,8 @@ export class Invariants {
     return first
   }
 
-  // The lesser of the two runs that loaded the code: whatever else the machine does only ever adds time.
+  // The lesser of the two runs that loaded the code: whatever else the machine does only ever adds
+  // time.
   #time(ms: number, code: string, problems: string[]): void {
     if (ms > this.slowest.ms) Object.assign(this.slowest, { ms, code })
     if (ms > FAILING_MS) problems.push(`took ${ms} ms`)
@@ -137,7 +142,8 @@ const EVENTS: Omit<Invocation, 'code'>[] = [
   { event: event('merge', { siblings: [{ a: 1 }, { b: 2 }] }) }
 ]
 
-// Only what did not end at a limit must be the same when limits are raised; and not what asks for the limits itself.
+// Only what did not end at a limit must be the same when limits are raised; and not what asks for
+// the limits itself.
 function mayBeRaised(outcome: Outcome, code: string): boolean {
   if (code.includes('remaining')) return false
   if (outcome.ok) return true

@@ -1,8 +1,11 @@
-// `npm run fuzz -- --minutes 5 --seed 1`: looks for modules, texts and bytes that break the sandbox's promises.
+// `npm run fuzz -- --minutes 5 --seed 1`: looks for modules, texts and bytes that break the
+// sandbox's promises.
 //
 //   --minutes N   how long; default 5
-//   --seed N      where to start; each lap takes the next. Default 1, so that two runs look at the same cases
-//   --out DIR     where findings go, as files for sandbox/test/attacks; default a folder of the system's temporary files
+//   --seed N      where to start; each lap takes the next. Default 1, so that two runs look at the
+//                 same cases
+//   --out DIR     where findings go, as files for sandbox/test/attacks; default a folder of the
+//                 system's temporary files
 //   --sweep       instead: every built-in with every pair of hostile receivers and arguments
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,6 @@
-// Draws whole modules: state, several handlers, helpers, closures, classes, generators, promises, proxies and built-ins
-// with odd arguments. What is drawn is nearly always valid syntax, often nonsense, and sometimes endless.
+// Draws whole modules: state, several handlers, helpers, closures, classes, generators, promises,
+// proxies and built-ins with odd arguments. What is drawn is nearly always valid syntax, often
+// nonsense, and sometimes endless.
 import * as fc from 'fast-check'
 
 const NAMES = [

@@ -1,5 +1,5 @@
-// A thread of its own for the fuzzer, with the native stack that the interpreter's deepest recursion needs. It runs laps
-// as it is asked to, and answers with what it found.
+// A thread of its own for the fuzzer, with the native stack that the interpreter's deepest
+// recursion needs. It runs laps as it is asked to, and answers with what it found.
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker } from 'node:worker_threads'

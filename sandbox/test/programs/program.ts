@@ -1,4 +1,5 @@
-// A program is a function without arguments, written as code and handed to the interpreters as its text.
+// A program is a function without arguments, written as code and handed to the interpreters as its
+// text.
 
 export type Programs = Readonly<Record<string, () => unknown>>
 

@@ -1,5 +1,5 @@
-// A small assembler for modules that have what the rewriter insists on (an imported memory, a stack pointer, a dispatch
-// site, an allocator), and besides it the functions of a test, written as text:
+// A small assembler for modules that have what the rewriter insists on (an imported memory, a stack
+// pointer, a dispatch site, an allocator), and besides it the functions of a test, written as text:
 //
 //     loop   br_if 0   end   call 7   i32.const 64   global.set 0
 //
@@ -15,7 +15,10 @@ export interface TestFunction {
   readonly code: string
 }
 
-/** The index of the first function of a test; before it are one import, and the four functions below. */
+/**
+ * The index of the first function of a test; before it are one import, and the four functions
+ * below.
+ */
 export const FIRST = 5
 export const IMPORT = 0
 
@@ -36,7 +39,10 @@ const GIVEN: readonly TestFunction[] = [
   { parameters: 2, results: 1, code: 'i32.const 1024' }
 ]
 
-/** A module whose functions from FIRST on are these, exported as f5, f6, … All of them are also in the table. */
+/**
+ * A module whose functions from FIRST on are these, exported as f5, f6, … All of them are also in
+ * the table.
+ */
 export function assemble(functions: readonly TestFunction[]): Uint8Array<ArrayBuffer> {
   const all = [...GIVEN, ...functions]
   const indices = all.map((_, index) => index + 1)

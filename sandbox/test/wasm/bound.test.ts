@@ -1,5 +1,5 @@
-// Rewrites and runs hostile modules: every loop or recursion must stop within its step budget. The independent check (probe-free.ts) also
-// examines all their paths.
+// Rewrites and runs hostile modules: every loop or recursion must stop within its step budget. The
+// independent check (probe-free.ts) also examines all their paths.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { meterExport } from '../../src/wasm/globals.ts'

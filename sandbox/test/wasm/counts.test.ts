@@ -1,5 +1,6 @@
-// Pins the instruction counts of known programs. An instruction is one bytecode fetch by the interpreter, so neither probe placement nor
-// the machine's encoding of values may change a count. The numbers follow from the bytecode; what matters is that they never change.
+// Pins the instruction counts of known programs. An instruction is one bytecode fetch by the
+// interpreter, so neither probe placement nor the machine's encoding of values may change a count.
+// The numbers follow from the bytecode; what matters is that they never change.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from '../../src/index.ts'

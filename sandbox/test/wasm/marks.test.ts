@@ -1,4 +1,5 @@
-// Whatever a rewritten function writes is marked, or lies in the part of the stack that is cleared anyway.
+// Whatever a rewritten function writes is marked, or lies in the part of the stack that is cleared
+// anyway.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { meterExport } from '../../src/wasm/globals.ts'

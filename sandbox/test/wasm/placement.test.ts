@@ -9,7 +9,10 @@ import { assemble, FIRST, IMPORT, type TestFunction } from './assembler.ts'
 
 const [A, B, C] = [FIRST, FIRST + 1, FIRST + 2]
 
-/** Each function's probes as `entry 2`, `before 1 @3`: place, steps, and the instruction within the function. */
+/**
+ * Each function's probes as `entry 2`, `before 1 @3`: place, steps, and the instruction within the
+ * function.
+ */
 function probes(...functions: (string | TestFunction)[]): string[][] {
   const sources = functions.map((each) => (typeof each === 'string' ? { code: each } : each))
   const code = runUnsliced(decode(readModule(assemble(sources))))

@@ -1,5 +1,6 @@
-// An independent check of a rewritten binary. It knows nothing of the rewriter's rules: a probe is any write to the step or instruction
-// meter, and the check follows every path through every function.
+// An independent check of a rewritten binary. It knows nothing of the rewriter's rules: a probe is
+// any write to the step or instruction meter, and the check follows every path through every
+// function.
 //
 //   - every loop contains a probe
 //   - every recursive cycle of calls contains a probe
@@ -10,7 +11,10 @@ import { OP } from '../../src/wasm/instructions.ts'
 import { readModule } from '../../src/wasm/sections.ts'
 import { runUnsliced } from '../../src/wasm/slices.ts'
 
-/** The maximum number of instructions that any activation executes between two probes, callees without a probe included. */
+/**
+ * The maximum number of instructions that any activation executes between two probes, callees
+ * without a probe included.
+ */
 export function longestProbeFree(binary: Uint8Array): { instructions: number; function: number } {
   const module = readModule(binary)
   const first = module.globals - METERS.length
@@ -31,7 +35,10 @@ export function longestProbeFree(binary: Uint8Array): { instructions: number; fu
 
 interface Graph {
   readonly body: FunctionCode
-  /** By instruction, counted from the function's first: where it may continue. The last is the function's exit. */
+  /**
+   * By instruction, counted from the function's first: where it may continue. The last is the
+   * function's exit.
+   */
   readonly next: readonly (readonly number[])[]
   readonly probes: ReadonlySet<number>
   /** Direct calls, and -1 for what may call anything. */
@@ -85,7 +92,8 @@ function matching(code: Code, body: FunctionCode) {
   return { ends, elses }
 }
 
-// Functions that no way leaves without a probe. It starts from none and only adds, so no circle supports itself.
+// Functions that no way leaves without a probe. It starts from none and only adds, so no circle
+// supports itself.
 function certainFunctions(graphs: readonly Graph[]): Set<number> {
   const certain = new Set<number>()
   for (let before = -1; before < certain.size;) {

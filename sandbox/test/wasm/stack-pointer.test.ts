@@ -1,4 +1,5 @@
-// Tests which writes to the stack pointer get a guard: all except those that restore its value at entry.
+// Tests which writes to the stack pointer get a guard: all except those that restore its value at
+// entry.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decode } from '../../src/wasm/code.ts'

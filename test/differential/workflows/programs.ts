@@ -1,7 +1,11 @@
-// Draws workflows, and what happens to their runs. A program is a tree, which `sourceOf` prints for Halley and reference.ts interprets.
+// Draws workflows, and what happens to their runs. A program is a tree, which `sourceOf` prints for
+// Halley and reference.ts interprets.
 import type { Prng } from '@halley/model'
 
-/** Inputs come at ticks, and timers are due between them, so that no result depends on the latency of a step. */
+/**
+ * Inputs come at ticks, and timers are due between them, so that no result depends on the latency
+ * of a step.
+ */
 export const TICK_MS = 20_000
 export const TICKS = 12
 
@@ -76,8 +80,8 @@ export function drawProgram(prng: Prng): Program {
     }
   }
   /**
-   * Only one branch receives, and none has timers or cleans up without an error, because the order of events
-   * at the same time is not specified.
+   * Only one branch receives, and none has timers or cleans up without an error, because the order
+   * of events at the same time is not specified.
    */
   const block = (depth: number, place: 'alone' | 'first' | 'other'): Block =>
     some(3, (): Statement => {

@@ -1,5 +1,6 @@
-// What the manual says about signals and cancelling (docs/build/workflows.md), as an interpreter of programs. It shares nothing with the
-// engine: it has no journal and traces no promises, because the tree tells it what is a race and what is cleanup.
+// What the manual says about signals and cancelling (docs/build/workflows.md), as an interpreter of
+// programs. It shares nothing with the engine: it has no journal and traces no promises, because
+// the tree tells it what is a race and what is cleanup.
 import { setImmediate } from 'node:timers/promises'
 import { ANSWER_MS, type Block, type Program, type Statement, TICK_MS } from './programs.ts'
 

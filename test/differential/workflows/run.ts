@@ -1,5 +1,6 @@
-// One seed of the differential test of workflows: gives drawn programs the same signals and cancellations in a simulated network and in the
-// reference, and compares what they do. The runs restart themselves, and the network makes them replay at random.
+// One seed of the differential test of workflows: gives drawn programs the same signals and
+// cancellations in a simulated network and in the reference, and compares what they do. The runs
+// restart themselves, and the network makes them replay at random.
 import assert from 'node:assert/strict'
 import { createPrng } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'

@@ -1,4 +1,5 @@
-// Races, cancellations and restarts of drawn workflows agree with the reference. `npm run differential -- --workflows` runs more seeds.
+// Races, cancellations and restarts of drawn workflows agree with the reference.
+// `npm run differential -- --workflows` runs more seeds.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compareRuns } from './run.ts'

@@ -1,5 +1,6 @@
-// Checks that the history of an ordered object is linearizable. Every change raises the object's count by one, and every answer shows the
-// count. So the answers name the only possible order, and no search is needed.
+// Checks that the history of an ordered object is linearizable. Every change raises the object's
+// count by one, and every answer shows the count. So the answers name the only possible order, and
+// no search is needed.
 import type { Violation } from '../check.ts'
 
 /** One answer. A request that was sent several times may have several. */

@@ -1,7 +1,9 @@
-// The workload for ordered objects: HTTP clients that append ids to lists, draw ticket numbers, and count with conditional puts.
+// The workload for ordered objects: HTTP clients that append ids to lists, draw ticket numbers, and
+// count with conditional puts.
 //
-// A request without an answer is sent again through other nodes with the same id, while the earlier attempts stay open. So duplicates race,
-// and nodes on the wrong side of a split get their chance to answer wrongly.
+// A request without an answer is sent again through other nodes with the same id, while the earlier
+// attempts stay open. So duplicates race, and nodes on the wrong side of a split get their chance
+// to answer wrongly.
 import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/model'
 import { count } from '../report.ts'

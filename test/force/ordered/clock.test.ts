@@ -1,4 +1,5 @@
-// Real nodes: one clock of three jumps two hours ahead. No lock ends and no timer fires, whichever node leads their groups.
+// Real nodes: one clock of three jumps two hours ahead. No lock ends and no timer fires, whichever
+// node leads their groups.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'

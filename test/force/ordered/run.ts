@@ -1,4 +1,5 @@
-// `npm run force -- ordered`: clients use ordered objects while faults happen one at a time. At the end every node is replaced in turn.
+// `npm run force -- ordered`: clients use ordered objects while faults happen one at a time. At the
+// end every node is replaced in turn.
 import { setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '@halley/model'
 import { restoreEach } from '../backups.ts'
@@ -25,7 +26,9 @@ const CLIENTS_PER_KEY = 2
 /** The average pause between two requests of a client. */
 const THINK_MS = 400
 
-/** Faults outlast an election, and some the time after which the overlay replaces a silent member. */
+/**
+ * Faults outlast an election, and some the time after which the overlay replaces a silent member.
+ */
 const LASTS_MS = [5_000, 5_000, 8_000, 8_000, 20_000]
 
 export async function runOrdered(

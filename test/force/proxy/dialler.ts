@@ -1,7 +1,11 @@
-// Finds out which process has dialled a connection on this machine. Linux shows that in /proc/net/tcp and /proc/PID/fd (proc(5)).
+// Finds out which process has dialled a connection on this machine. Linux shows that in
+// /proc/net/tcp and /proc/PID/fd (proc(5)).
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
-/** The process among `pids` that has the socket from `port` to `toPort`, or undefined if there is none any more. */
+/**
+ * The process among `pids` that has the socket from `port` to `toPort`, or undefined if there is
+ * none any more.
+ */
 export function dialler(port: number, toPort: number, pids: Iterable<number>): number | undefined {
   const inode = inodeOf(port, toPort)
   if (inode === undefined) return undefined

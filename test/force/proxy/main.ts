@@ -1,5 +1,5 @@
-// The process that runs the fault-injecting TCP proxies. Each node has a port on loopback, and each direction between two nodes has its own
-// link conditions (weather.ts).
+// The process that runs the fault-injecting TCP proxies. Each node has a port on loopback, and each
+// direction between two nodes has its own link conditions (weather.ts).
 import {
   type AddressInfo,
   createConnection,
@@ -87,7 +87,10 @@ function nameOf({ remotePort, localPort }: Socket): string | undefined {
   return [...nodes].find(([, node]) => node.pid === pid)?.[0]
 }
 
-/** Connects to the node once messages can pass in both directions, as a TCP handshake needs. Then carries the bytes. */
+/**
+ * Connects to the node once messages can pass in both directions, as a TCP handshake needs. Then
+ * carries the bytes.
+ */
 function carry(from: string, to: string, dialled: Socket): void {
   const weather = (a: string, b: string): Weather => weathers.get(`${a} ${b}`) ?? FAIR
   let pipes: readonly Pipe[] | undefined

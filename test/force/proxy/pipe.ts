@@ -1,12 +1,16 @@
-// One direction of a connection. The bytes arrive in order, with the delay that the link conditions give (weather.ts). The end of a
-// connection is delayed in the same way: if the link is cut, the other side does not learn that a node has died.
+// One direction of a connection. The bytes arrive in order, with the delay that the link conditions
+// give (weather.ts). The end of a connection is delayed in the same way: if the link is cut, the
+// other side does not learn that a node has died.
 import type { Socket } from 'node:net'
 import type { Prng } from '@halley/model'
 import { type Weather, wayMs } from './weather.ts'
 
 type Piece = { readonly dueMs: number; readonly what: Buffer | 'end' | 'broken' }
 
-/** How much a pipe holds back before it stops reading. This is about the size of the buffers of two kernels. */
+/**
+ * How much a pipe holds back before it stops reading. This is about the size of the buffers of two
+ * kernels.
+ */
 const HELD_BYTES = 1 << 20
 
 export class Pipe {

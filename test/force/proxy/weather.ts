@@ -1,7 +1,7 @@
 // The link conditions, or "weather", of one direction between two nodes: delays, losses and cuts.
 //
-// TCP hides a loss from its users, who only notice a delay. So a loss is simulated as the time until TCP retransmits. All bytes after the
-// lost ones wait as well.
+// TCP hides a loss from its users, who only notice a delay. So a loss is simulated as the time
+// until TCP retransmits. All bytes after the lost ones wait as well.
 import type { Prng } from '@halley/model'
 
 export interface Weather {

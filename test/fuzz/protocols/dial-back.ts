@@ -11,7 +11,8 @@ export const dialBack: Prepare = async ({ place }, peers) => {
     const { random, round } = turn
     const { port } = await wire.hear()
     turn.reached('question')
-    // The peers agree for a while. So the node is a relay in some rounds, and looks for relays in others.
+    // The peers agree for a while. So the node is a relay in some rounds, and looks for relays in
+    // others.
     const answer = {
       at: `/ip4/${random.pick([place.host, place.hostOf(4)])}/tcp/${port}`,
       isOpen: round % 2 === 1

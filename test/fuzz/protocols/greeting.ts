@@ -1,4 +1,5 @@
-// The introduction and the greeting, by which two nodes decide whether they belong to one cluster, and the proofs of its secret.
+// The introduction and the greeting, by which two nodes decide whether they belong to one cluster,
+// and the proofs of its secret.
 import type { Connection } from '@libp2p/interface'
 import { keyOf, prove } from '../../../packages/dht/network/src/cluster/secret.ts'
 import {
@@ -37,7 +38,10 @@ export const greeting: Prepare = ({ setup }, peers) => ({
   }
 })
 
-/** Answers the node's introduction with the same, or with a mutation of it. Addresses are mutated only in a network namespace. */
+/**
+ * Answers the node's introduction with the same, or with a mutation of it. Addresses are mutated
+ * only in a network namespace.
+ */
 async function introduce(turn: Turn, wire: Wire): Promise<void> {
   const { random, place } = turn
   const { addresses, observed, ...rest } = JSON.parse(String(await wire.readFrame()))

@@ -1,5 +1,6 @@
-// The messages about groups of ordered objects, which travel in the message `ordered` (node.ts sends it). The fuzzer invites the node into
-// groups, learns its members from the answers, and then plays their leader, their follower and their client.
+// The messages about groups of ordered objects, which travel in the message `ordered` (node.ts
+// sends it). The fuzzer invites the node into groups, learns its members from the answers, and then
+// plays their leader, their follower and their client.
 import { encodeValue, type Message, orderedKey, type Prng } from '@halley/model'
 import type {
   GroupMessage,
@@ -32,7 +33,10 @@ export class GroupMessages {
   #groupSet = { id: NONCE, groups: 4 }
   /** What the node has last told of each group. */
   readonly #groups = new Map<number, { epoch: number; member: string; term: number }>()
-  /** The groups whose member has spoken without following the fuzzer. Odd messages seldom make it follow, so it gets valid heartbeats. */
+  /**
+   * The groups whose member has spoken without following the fuzzer. Odd messages seldom make it
+   * follow, so it gets valid heartbeats.
+   */
   readonly #unled = new Set<number>()
 
   /** Learns from a message of the node. */
@@ -56,7 +60,8 @@ export class GroupMessages {
 
   /** A message with one message from the host `self`, usually an odd one. */
   next({ random }: Turn, self: string, nodeId: string): Message {
-    // An odd message may have closed the connection, so a heartbeat is repeated until it is answered.
+    // An odd message may have closed the connection, so a heartbeat is repeated until it is
+    // answered.
     const isHeartbeat = this.#unled.size > 0 && random.chance(0.25)
     const group = isHeartbeat ? random.pick([...this.#unled]) : random.below(this.#groupSet.groups)
     const { epoch = 0, member = NONCE + nodeId, term = 1 } = this.#groups.get(group) ?? {}
@@ -104,7 +109,8 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
   const rpcs: RaftMessage[] = [
     { type: 'vote', term, ballot, last },
     { type: 'voted', term, ballot, isGranted: true },
-    // It is accepted only if member, epoch and term are right and the mutation is harmless, so it is drawn more often.
+    // It is accepted only if member, epoch and term are right and the mutation is harmless, so it
+    // is drawn more often.
     ...Array<RaftMessage>(5).fill({ ...HEARTBEAT, term, entries, commit: index, round }),
     {
       type: 'append',

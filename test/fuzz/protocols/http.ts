@@ -1,4 +1,5 @@
-// The HTTP interface: every route, with odd parameters, headers and bodies, pipelined, in pieces, and cut off.
+// The HTTP interface: every route, with odd parameters, headers and bodies, pipelined, in pieces,
+// and cut off.
 import { createHash, createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
@@ -100,7 +101,10 @@ export function upgrade(random: Prng): Request {
   return { method: 'GET', path, headers }
 }
 
-/** Most requests have the right that they need. None may make a member of a ring leave, because it would stop. */
+/**
+ * Most requests have the right that they need. None may make a member of a ring leave, because it
+ * would stop.
+ */
 export function tokenFor(random: Prng, { setup }: Target, path: string): string | undefined {
   if (!setup.isGuarded) return undefined
   const { operate, ...lower } = TOKENS
@@ -166,7 +170,10 @@ const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameter
   parametersIn
 )
 
-/** The routes and their parameters, from the reference that is generated from the gateway. So new ones are fuzzed, too. */
+/**
+ * The routes and their parameters, from the reference that is generated from the gateway. So new
+ * ones are fuzzed, too.
+ */
 const ROUTES = SECTIONS.flatMap((section) => {
   const [, method, pattern] = /^([A-Z]+) (\/\S*)/.exec(section) ?? []
   if (method === undefined || pattern === undefined) return []

@@ -1,5 +1,6 @@
-// What a node speaks because it is a libp2p host: the handshake, identify, ping and the Kademlia overlay. Also Halley's messages that a
-// peer has moved or offers to part, and connections that end, after which the node dials.
+// What a node speaks because it is a libp2p host: the handshake, identify, ping and the Kademlia
+// overlay. Also Halley's messages that a peer has moved or offers to part, and connections that
+// end, after which the node dials.
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
 import {

@@ -1,4 +1,5 @@
-// The Mainline DHT: all queries (BEP 5, 33, 44, 51), and answers to the node's own pings and searches.
+// The Mainline DHT: all queries (BEP 5, 33, 44, 51), and answers to the node's own pings and
+// searches.
 import { createHash, sign } from 'node:crypto'
 import { compactOf, type Dictionary, decode, encode } from '@halley/mainline'
 import type { Prng } from '@halley/model'
@@ -49,7 +50,8 @@ export const mainline: Prepare = async (session) => {
       })
     })
   const entry = sockets[0]!.at
-  // The fuzzer's members are homes of the swarms, so most requests for a token fail. A socket keeps its last one, as clients do.
+  // The fuzzer's members are homes of the swarms, so most requests for a token fail. A socket keeps
+  // its last one, as clients do.
   const tokens = new Map<Udp, unknown>()
   return {
     flags: [
@@ -145,7 +147,10 @@ class Bencoded {
   }
 }
 
-/** Bencode that the package's encoder would refuse to write: with repeated keys, and with any number. */
+/**
+ * Bencode that the package's encoder would refuse to write: with repeated keys, and with any
+ * number.
+ */
 function bencode(random: Prng, value: unknown): Buffer {
   const between = (kind: string, items: readonly unknown[]) =>
     Buffer.concat([

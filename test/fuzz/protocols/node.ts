@@ -1,5 +1,6 @@
-// The protocol between nodes: every type of message, sent unasked, and as the answer to the node's own questions. The node asks because
-// the fuzzer's hosts are homes of the keys that HTTP clients use meanwhile.
+// The protocol between nodes: every type of message, sent unasked, and as the answer to the node's
+// own questions. The node asks because the fuzzer's hosts are homes of the keys that HTTP clients
+// use meanwhile.
 import { wallMs } from '@halley/clock'
 import {
   decodeMessage,
@@ -22,7 +23,10 @@ import { proofOf } from './http.ts'
 
 type Type = Message['type']
 
-/** The codec's tests have a message of each type and form. Writes are added, because what they store is met again by later requests. */
+/**
+ * The codec's tests have a message of each type and form. Writes are added, because what they store
+ * is met again by later requests.
+ */
 const SAMPLES: readonly Message[] = [
   ...MESSAGES.map(([, message]) => message),
   ...[
@@ -53,7 +57,10 @@ const ANSWERS: Partial<Record<Type, Type>> = {
   inquiry: 'report'
 }
 
-/** Messages of the node that are kept to be sent back. They have its real actors, counters and digests. */
+/**
+ * Messages of the node that are kept to be sent back. They have its real actors, counters and
+ * digests.
+ */
 const REPLAYED = 200
 /** A member of the ring that does not exist. */
 const GHOST = 'constructor'
@@ -94,7 +101,8 @@ export const node: Prepare = async (session, peers) => {
     // Members have addresses.
     if (!isOdd || (!place.isSealed && 'members' in valid))
       return wire.writeFrame(encodeMessage(valid), valid)
-    // The encoder and the decoder refuse most mutations. Those that pass both are the ones that reach the cores.
+    // The encoder and the decoder refuse most mutations. Those that pass both are the ones that
+    // reach the cores.
     for (;;) {
       const intact = encoded(odd(random, valid, true))
       if (intact === undefined) continue
@@ -109,8 +117,9 @@ export const node: Prepare = async (session, peers) => {
   }
 
   /**
-   * An admitted peer has the right to change the ring for good: to remove the node, to outweigh it with members that do not exist, and to
-   * pin a member's record with the highest stamp. Later rounds would then reach little.
+   * An admitted peer has the right to change the ring for good: to remove the node, to outweigh it
+   * with members that do not exist, and to pin a member's record with the highest stamp. Later
+   * rounds would then reach little.
    */
   function keepsRing({ id, status, stamp, weight }: Member): boolean {
     if (memberIds.includes(id)) return stamp <= session.round + 1 && weight < 4
@@ -263,7 +272,10 @@ export const node: Prepare = async (session, peers) => {
   }
 }
 
-/** In every third round the fuzzer leaves all decisions to the node, so that requests by other protocols succeed. */
+/**
+ * In every third round the fuzzer leaves all decisions to the node, so that requests by other
+ * protocols succeed.
+ */
 function harmlessAnswer({ type, id }: Message): Message | undefined {
   if (type === 'write') return { type: 'stored', id }
   if (type === 'read') return { type: 'record', id, record: { context: {}, siblings: [] } }

@@ -12,7 +12,8 @@ const PACKET_BYTES = 96
 
 export const punch: Prepare = async (session, peers) => {
   const { place } = session
-  // The node asks its peers at which address they see it, at the UDP port with the number of their TCP port.
+  // The node asks its peers at which address they see it, at the UDP port with the number of their
+  // TCP port.
   for (const member of peers.members) {
     const { host, port } = endpointOf(addressOf(member))
     const udp = await Udp.open(host, port)
@@ -94,7 +95,10 @@ async function converse(turn: Turn, wire: Wire): Promise<void> {
   await turn.pause()
 }
 
-/** Packets for the stream that the node has opened: a header of UDX with its id, and odd flags, offsets and numbers. */
+/**
+ * Packets for the stream that the node has opened: a header of UDX with its id, and odd flags,
+ * offsets and numbers.
+ */
 function sendUdx(turn: Turn, udp: Udp, to: Endpoint, id: number): void {
   const { random } = turn
   for (let sequence = 0; sequence < 10; sequence++) {

@@ -1,4 +1,5 @@
-// UPnP: a mock router, with odd answers to the node's search, odd descriptions, and odd answers to its calls.
+// UPnP: a mock router, with odd answers to the node's search, odd descriptions, and odd answers to
+// its calls.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'

@@ -1,8 +1,12 @@
-// Lays out a declaration for the reference. The compiler prints each on one line, however long it is.
+// Lays out a declaration for the reference. The compiler prints each on one line, however long it
+// is.
 
 const COLUMNS = 120
 
-/** Gives each alternative of a long union a line of its own, and likewise each parameter or property of a long list. */
+/**
+ * Gives each alternative of a long union a line of its own, and likewise each parameter or property
+ * of a long list.
+ */
 export function layOut(declaration: string): string[] {
   const [, head, body = ''] = /^(type .*? =) (.*)$/.exec(declaration) ?? []
   const alternatives = splitOutsideBrackets(body, / (?=\| )/g)
@@ -38,7 +42,10 @@ function splitOutsideBrackets(text: string, separator: RegExp): string[] {
   return starts.map((start, at) => text.slice(start, starts[at + 1]).trim())
 }
 
-/** Replaces each character between brackets with `#`, so that a search finds only what is outside them, at its original position. */
+/**
+ * Replaces each character between brackets with `#`, so that a search finds only what is outside
+ * them, at its original position.
+ */
 function masked(text: string, opening: string, closing: string): string {
   let depth = 0
   return text.replace(/./g, (character) => {

@@ -1,5 +1,5 @@
-// Generates packages/interfaces/library/src/start/declared-options.ts: the table of options as an interface. A type that is derived from the table would lack
-// the comments that editors show.
+// Generates packages/interfaces/library/src/start/declared-options.ts: the table of options as an
+// interface. A type that is derived from the table would lack the comments that editors show.
 import { join } from 'node:path'
 import { NODE_OPTIONS, type OptionRow } from '@halley/model'
 import { sentence } from './markdown.ts'

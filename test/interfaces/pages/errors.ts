@@ -26,7 +26,10 @@ interface Explanation {
   readonly means: string
   /** What to do, in whole sentences. */
   readonly advice: string
-  /** The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts says that. */
+  /**
+   * The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts
+   * says that.
+   */
   readonly retry?: true
 }
 
@@ -44,7 +47,9 @@ const CLIENT: readonly Table[] = [CLIENT_ERRORS]
 const BITTORRENT: readonly Table[] = [MAINLINE_ERRORS, BITTORRENT_ERRORS]
 /** Errors that handlers get, in addition to those that clients get. */
 const HANDLERS: readonly Table[] = [CALL_ERRORS, STEP_ERRORS]
-/** Errors that never reach a client: the rest of the tables above, and those of the lower layers. */
+/**
+ * Errors that never reach a client: the rest of the tables above, and those of the lower layers.
+ */
 const NODE: readonly Table[] = [
   ...REQUESTS.map((one) =>
     Object.fromEntries(Object.entries(one).filter(([code]) => !isAnswered(code)))
@@ -143,7 +148,10 @@ ${others(BITTORRENT)}
 `
 }
 
-/** The description of each code, sorted. Several packages may throw the same code for different reasons. */
+/**
+ * The description of each code, sorted. Several packages may throw the same code for different
+ * reasons.
+ */
 function explain(tables: readonly Table[]): (readonly [code: string, ...rest: string[]])[] {
   const either = (texts: readonly string[]) => [...new Set(texts)].join(' Or: ')
   return [...new Set(tables.flatMap(Object.keys))].sort().map((code) => {

@@ -1,5 +1,6 @@
-// Generates the reference of the HTTP API from the description that each route of the gateway carries. The manual has the routes that
-// applications use. Those for operators, who usually reach them through commands, have a page beside the gateway.
+// Generates the reference of the HTTP API from the description that each route of the gateway
+// carries. The manual has the routes that applications use. Those for operators, who usually reach
+// them through commands, have a page beside the gateway.
 
 import { posix } from 'node:path'
 import { RIGHTS } from '../../../packages/interfaces/gateway/src/access/tokens.ts'
@@ -19,10 +20,15 @@ const PARAMETERS = ['parameter', 'in', 'meaning']
 
 const ANSWERS = ['response', 'in', 'meaning']
 
-/** A header or a query parameter that so many routes share is listed among the common parameters. */
+/**
+ * A header or a query parameter that so many routes share is listed among the common parameters.
+ */
 const COMMON_FROM = 8
 
-/** A row that is repeated is described only under its first route, unless its meaning is as short as a link to it. */
+/**
+ * A row that is repeated is described only under its first route, unless its meaning is as short as
+ * a link to it.
+ */
 const LINKED_FROM_WORDS = 6
 
 /**
@@ -198,7 +204,10 @@ function commonParameters(routes: readonly Described[]): Map<string, string[]> {
   )
 }
 
-/** Sorts rows into those that the route describes itself, and a line for each earlier route that has described others. */
+/**
+ * Sorts rows into those that the route describes itself, and a line for each earlier route that has
+ * described others.
+ */
 function withoutRepeats(
   route: Described,
   routes: readonly Described[],

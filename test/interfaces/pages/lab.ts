@@ -1,4 +1,5 @@
-// Generates the lists of experiment fields and metrics in docs/reference/lab.md, each between two markers. The rest of the page is written by hand.
+// Generates the lists of experiment fields and metrics in docs/reference/lab.md, each between two
+// markers. The rest of the page is written by hand.
 
 import { readFileSync } from 'node:fs'
 import {

@@ -1,9 +1,13 @@
-// Generates the site's reference of the library from its types and doc comments: a page for each entry point.
+// Generates the site's reference of the library from its types and doc comments: a page for each
+// entry point.
 import type { Described, Export, Member } from '../exports.ts'
 import { layOut } from './declaration-layout.ts'
 import { anchor, MADE, type SitePage, sentence, table } from './markdown.ts'
 
-/** What each entry point has, in the order of the index. A type that several export is described under the first. */
+/**
+ * What each entry point has, in the order of the index. A type that several export is described
+ * under the first.
+ */
 const MODULES: Readonly<Record<string, string>> = {
   'halley-dht': 'a node for your own program',
   'halley-dht/client': 'the [client](../build/client.md), for web pages and programs',
@@ -24,10 +28,15 @@ const MODULES: Readonly<Record<string, string>> = {
   'halley-dht/sandbox': 'the [sandbox alone](../../sandbox/README.md)'
 }
 
-/** Fewer inherited properties than this are repeated, because a link would save the reader nothing. */
+/**
+ * Fewer inherited properties than this are repeated, because a link would save the reader nothing.
+ */
 const LINKED_FROM = 3
 
-/** Where each export and method is described, by its declaration. Any other place that has it links there. */
+/**
+ * Where each export and method is described, by its declaration. Any other place that has it links
+ * there.
+ */
 type Anchors = Map<string, { readonly id: string; readonly of: Export }>
 
 /** @throws Error if an entry point is missing from MODULES */
@@ -86,7 +95,10 @@ function anchorsOf(exports: readonly Export[]): Anchors {
   return anchors
 }
 
-/** Where each property is described: under the exported type that declares it, or else under the first that inherits it. */
+/**
+ * Where each property is described: under the exported type that declares it, or else under the
+ * first that inherits it.
+ */
 function ownersOf(exports: readonly Export[]): Map<string, Export> {
   const owners = new Map<string, Export>()
   for (const of of exports)
@@ -179,7 +191,10 @@ function code(lines: readonly string[]): string {
     : `\`\`\`typescript\n${lines.map(simplified).flatMap(layOut).join('\n')}\n\`\`\``
 }
 
-/** Drops a default type argument, and shows the type of a constant sentence as `string`, instead of repeating the sentence. */
+/**
+ * Drops a default type argument, and shows the type of a constant sentence as `string`, instead of
+ * repeating the sentence.
+ */
 function simplified(type: string): string {
   return type
     .replaceAll('Uint8Array<ArrayBufferLike>', 'Uint8Array')

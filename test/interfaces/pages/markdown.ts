@@ -4,7 +4,10 @@
 export interface SitePage {
   /** From the root of the repository. */
   readonly path: string
-  /** The anchor of the section of docs/reference/library.md that stands for this page in a checkout and in the package. */
+  /**
+   * The anchor of the section of docs/reference/library.md that stands for this page in a checkout
+   * and in the package.
+   */
   readonly section: string
   readonly text: string
 }

@@ -1,4 +1,5 @@
-// Generates the site's page of options, and docs/reference/tuning.md, from the flags' `--help` texts and the doc comments of the libraries' options.
+// Generates the site's page of options, and docs/reference/tuning.md, from the flags' `--help`
+// texts and the doc comments of the libraries' options.
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
@@ -158,7 +159,10 @@ function flagTable(command: string, options: readonly Option[]): string {
   )
 }
 
-/** A description ends with the allowed values and the default in brackets, unless commander adds these itself. */
+/**
+ * A description ends with the allowed values and the default in brackets, unless commander adds
+ * these itself.
+ */
 function explained({ description, argChoices, defaultValue, defaultValueDescription }: Option) {
   const [, text = '', brackets = ''] = /^(.*?)(?: \(([^()]*)\))?$/.exec(description) ?? []
   const [, allowed = '', unset = ''] = /^(.*?)(?:(?:^|; )default: (.*))?$/.exec(brackets) ?? []

@@ -1,4 +1,5 @@
-// restic and curl against the archive (`halley serve archive`) on three machines, one of which dies during a backup.
+// restic and curl against the archive (`halley serve archive`) on three machines, one of which dies
+// during a backup.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
@@ -46,7 +47,10 @@ export async function runArchive(scene: Scene, megabytes: number): Promise<void>
   check('the restored files', await scene.run('diff', '-r', source, join('restored', source)), '')
 }
 
-/** An upload and a download that each stop in the middle. The file is larger than what sockets buffer. */
+/**
+ * An upload and a download that each stop in the middle. The file is larger than what sockets
+ * buffer.
+ */
 async function slowly(scene: Scene): Promise<void> {
   const content = randomBytes(16_000_000)
   const path = `/${hashOf(content)}`

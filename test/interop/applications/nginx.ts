@@ -1,4 +1,5 @@
-// Sends the same requests to the web cache and to nginx as a caching proxy, and compares what the clients get and what the site gets.
+// Sends the same requests to the web cache and to nginx as a caching proxy, and compares what the
+// clients get and what the site gets.
 import { once } from 'node:events'
 import {
   type IncomingMessage,

@@ -1,4 +1,5 @@
-// Sends the same requests to the topics and to `ntfy serve`, and compares the answers. examples/topics/README.md lists the known differences.
+// Sends the same requests to the topics and to `ntfy serve`, and compares the answers.
+// examples/topics/README.md lists the known differences.
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { eventually } from '../../support/wait.ts'
@@ -217,7 +218,10 @@ export async function compareWithNtfy(scene: Scene): Promise<void> {
   compare('ntfy serve', answers)
 }
 
-/** The answer without what is free to differ: ids, the wording of errors, and the address of an uploaded file, which is fetched instead. */
+/**
+ * The answer without what is free to differ: ids, the wording of errors, and the address of an
+ * uploaded file, which is fetched instead.
+ */
 async function ask(origin: string, [line, body, headers = {}]: Asked) {
   const [method = '', path] = line.split(/ (.*)/)
   const response = await fetch(origin + path, { method, headers, body: body ?? null })

@@ -1,4 +1,5 @@
-// curl and socat against the names of `halley serve rendezvous` on three machines. `npm run nat` puts routers between them.
+// curl and socat against the names of `halley serve rendezvous` on three machines. `npm run nat`
+// puts routers between them.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -61,7 +62,8 @@ export async function runRendezvous(scene: Scene): Promise<void> {
 
     const bodies = Array.from({ length: WEBHOOKS }, (_, at) => `${at}`.padEnd(2_000, '.'))
     let refused = 0
-    // On a busy machine some are refused, and their senders try again. So a request may arrive twice.
+    // On a busy machine some are refused, and their senders try again. So a request may arrive
+    // twice.
     const send = async (body: string, at: number) => {
       const answer = await fetch(scene.url((at % 3) + 1, '/ann/builds'), {
         method: 'POST',
@@ -75,7 +77,8 @@ export async function runRendezvous(scene: Scene): Promise<void> {
       refused++
       return false
     }
-    // A machine waits out a slow node only for a name at which it has lately found listeners (webhooks.ts).
+    // A machine waits out a slow node only for a name at which it has lately found listeners
+    // (webhooks.ts).
     for (const at of [0, 1, 2])
       await until(() => send('first', at), 'a first webhook to be accepted')
     got.length = 0
@@ -103,7 +106,10 @@ export async function runRendezvous(scene: Scene): Promise<void> {
   }
 }
 
-/** A link may lapse while the machine is busy, so the burst is repeated until one is answered in full. */
+/**
+ * A link may lapse while the machine is busy, so the burst is repeated until one is answered in
+ * full.
+ */
 async function burstOfDatagrams(port: number): Promise<void> {
   const player = createSocket('udp4')
   const answers: number[] = []

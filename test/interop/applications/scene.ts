@@ -1,6 +1,8 @@
-// What the tests of the five applications share: three machines with host names, clients, and a temporary folder.
+// What the tests of the five applications share: three machines with host names, clients, and a
+// temporary folder.
 //
-// The first machine shares its network with the clients, so that a test can be a local program of it. The third one is behind a tunnel.
+// The first machine shares its network with the clients, so that a test can be a local program of
+// it. The third one is behind a tunnel.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +12,10 @@ import { type Program, Programs } from '../../support/program.ts'
 import { type Served, startServed } from '../../support/served.ts'
 import { addHosts, at, nameHost, nameOf } from '../hosts.ts'
 
-/** How long a person hesitates: longer than the usual timeouts for connecting (3 s) and for idle connections (5 s). */
+/**
+ * How long a person hesitates: longer than the usual timeouts for connecting (3 s) and for idle
+ * connections (5 s).
+ */
 export const HESITATION_MS = 6_000
 
 /** @throws Error unless the values are equal */
@@ -20,7 +25,10 @@ export function check(what: string, got: unknown, wanted: unknown): void {
   console.log(`ok: ${what}`)
 }
 
-/** @param answers for each request, Halley's and the reference's @throws Error that lists all requests whose answers differ */
+/**
+ * @param answers for each request, Halley's and the reference's
+ * @throws Error that lists all requests whose answers differ
+ */
 export function compare(
   reference: string,
   answers: readonly (readonly [string, unknown, unknown])[]
@@ -107,7 +115,10 @@ export class Scene {
     return program.succeeds()
   }
 
-  /** Has curl send all requests at once. @param requests each with options as in curl's configuration file */
+  /**
+   * Has curl send all requests at once.
+   * @param requests each with options as in curl's configuration file
+   */
   burst(requests: readonly Record<string, string>[]): Promise<string> {
     const linesOf = (request: object) =>
       Object.entries(request).map(([name, value]) => `${name} = "${value}"\n`)

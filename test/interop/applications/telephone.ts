@@ -1,4 +1,5 @@
-// SIPp and baresip against the SIP proxy (`halley serve telephone`) on three machines, one of which dies.
+// SIPp and baresip against the SIP proxy (`halley serve telephone`) on three machines, one of which
+// dies.
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -116,7 +117,10 @@ export async function runTelephone(scene: Scene): Promise<void> {
   await Promise.all(calls).finally(() => stopping.abort())
 }
 
-/** Two people at different machines: the phone rings for a while, and they talk for a while. @param host of the first of two phones */
+/**
+ * Two people at different machines: the phone rings for a while, and they talk for a while.
+ * @param host of the first of two phones
+ */
 async function talk(
   scene: Scene,
   protocol: string,

@@ -1,4 +1,5 @@
-// curl and the ntfy client against the topics (`halley serve topics`) on three machines, one of which dies while messages are published.
+// curl and the ntfy client against the topics (`halley serve topics`) on three machines, one of
+// which dies while messages are published.
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../../support/wait.ts'
 import { compareWithNtfy } from './ntfy.ts'

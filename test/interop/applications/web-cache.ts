@@ -1,5 +1,6 @@
-// curl, dig and Chromium against the web cache (`halley serve web-cache`) on three machines, one of which dies. One site is nginx, whose log
-// shows the requests that reached it. The other is a program that streams, and that nginx caches too.
+// curl, dig and Chromium against the web cache (`halley serve web-cache`) on three machines, one of
+// which dies. One site is nginx, whose log shows the requests that reached it. The other is a
+// program that streams, and that nginx caches too.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'

@@ -1,5 +1,6 @@
 // The model of crdt fields. Each write leaves a mark, and a removal or an assignment strikes out
-// the marks that it has seen. So a merge is a union, and the types differ only in how they are read.
+// the marks that it has seen. So a merge is a union, and the types differ only in how they are
+// read.
 import type { Change } from './terms.ts'
 
 interface Mark {
@@ -41,7 +42,9 @@ export function readFields(fields: Fields) {
   }
 }
 
-/** @returns the same object if the change writes nothing, and undefined if it is about other state */
+/**
+ * @returns the same object if the change writes nothing, and undefined if it is about other state
+ */
 export function changeFields(fields: Fields, change: Change, step: number): Fields | undefined {
   const mark = (onto: Fields, field: Mark['field'], key: string, amount: number): Fields => {
     return { ...onto, marks: new Set(onto.marks).add({ field, key, amount, step }) }

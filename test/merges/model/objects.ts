@@ -65,7 +65,9 @@ export function settle(copy: Copy, beat: number, applied: Set<Rule>, staysApart 
   return remains ? [...results, ...settle(copy, beat, new Set(), true)] : results
 }
 
-/** Runs the timers that are due. Each sibling runs its one-shot timer, and one the repeating timer. */
+/**
+ * Runs the timers that are due. Each sibling runs its one-shot timer, and one the repeating timer.
+ */
 export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
   let results = [copy]
   for (const name of TIMERS) {

@@ -37,7 +37,10 @@ export const RULES = [
 
 export type Rule = (typeof RULES)[number]
 
-/** The history has reached a case in which the manual is silent, or is known to differ from the product. */
+/**
+ * The history has reached a case in which the manual is silent, or is known to differ from the
+ * product.
+ */
 export class Unpredicted extends Error {}
 
 /** A version, and what has happened to it that the other version has not seen. */
@@ -81,7 +84,8 @@ export function mergePair(
 
 function sideOf(own: Version, other: Version): Side {
   const news = [...own.events.difference(other.events)]
-  // A creation or a restore sets the whole state, so what its side did before is no change any more.
+  // A creation or a restore sets the whole state, so what its side did before is no change any
+  // more.
   const since = news.slice(Math.max(0, news.findLastIndex(isFreshStart)))
   // A single deploy is no change of the state.
   const deploy = since.findLast(({ kind }) => kind === 'upgrade')

@@ -1,7 +1,9 @@
 // What a history consists of, and what a client sees of its object. The model, the generator and
 // the runner share these terms.
 
-/** Time passes in beats. In each, the links change, clients write, timers run, and lifetimes end. */
+/**
+ * Time passes in beats. In each, the links change, clients write, timers run, and lifetimes end.
+ */
 export const BEAT_MS = 120_000
 export const START = 1_900_000_000_000
 export const OFFSETS = { writes: 40_000, ticks: 70_000, expiry: 110_000 }

@@ -17,7 +17,9 @@ export interface Event {
   readonly kind: 'request' | 'tick' | 'merge' | 'upgrade' | 'creation' | 'restore' | 'deletion'
   /** Equal for the same tick on two sides. */
   readonly cause: string
-  /** `rest` if it has changed the state without a type, whether or not it has written fields too. */
+  /**
+   * `rest` if it has changed the state without a type, whether or not it has written fields too.
+   */
   readonly changed?: 'fields' | 'rest'
   /** The timers that it has set or cleared. */
   readonly touched?: readonly TimerName[]
@@ -145,7 +147,9 @@ export function upgrade(old: Version, code: Code): Version | undefined {
   )
 }
 
-/** Runs onMerge. `merged` has what the rules have made of the fields, the timers and the lifetime. */
+/**
+ * Runs onMerge. `merged` has what the rules have made of the fields, the timers and the lifetime.
+ */
 export function onMerge(merged: Version, siblings: readonly Version[]): Version {
   const rests = siblings.map(({ rest }) => rest)
   const notes = [...new Set([...rests.flatMap(({ notes }) => notes), 'merged'])].sort()

@@ -1,5 +1,6 @@
-// Tries `halley lab crawl --every` against known truth: nodes come and go by a schedule, in real time. Meanwhile the crawler is killed and
-// started again, and later its link fails for a crawl. Its median session has to be within one interval of the true one.
+// Tries `halley lab crawl --every` against known truth: nodes come and go by a schedule, in real
+// time. Meanwhile the crawler is killed and started again, and later its link fails for a crawl.
+// Its median session has to be within one interval of the true one.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -22,8 +23,9 @@ const EVERY_MS = 15_000
 /** The nodes that stay throughout, and those that come and go. */
 const [STAYING, VISITING] = [4, 15]
 /**
- * All times are in intervals. The first node, where the crawls begin, leaves before the restart. The outage lasts as long as a failed crawl, which is up
- * to four intervals. A session that ends in it is not known to one interval, so it comes after most have ended.
+ * All times are in intervals. The first node, where the crawls begin, leaves before the restart.
+ * The outage lasts as long as a failed crawl, which is up to four intervals. A session that ends in
+ * it is not known to one interval, so it comes after most have ended.
  */
 const AT = { firstLeaves: 3.4, kill: 5.1, outage: 10.9, end: 17.9 }
 

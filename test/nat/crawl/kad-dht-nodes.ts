@@ -24,7 +24,8 @@ const commands = {
       transports: [tcp()],
       connectionEncrypters: [noise()],
       streamMuxers: [yamux()],
-      // The nodes of a machine all dial from one address. Pings and refreshes of so many would overload their process.
+      // The nodes of a machine all dial from one address. Pings and refreshes of so many would
+      // overload their process.
       connectionManager: { inboundConnectionThreshold: 100 },
       connectionMonitor: { enabled: false },
       services: {

@@ -1,5 +1,5 @@
-// Machines with nodes of a foreign DHT, for the trials of the crawler and of swarms. On each, a program runs many nodes, and answers each of these lines
-// with a line of JSON:
+// Machines with nodes of a foreign DHT, for the trials of the crawler and of swarms. On each, a
+// program runs many nodes, and answers each of these lines with a line of JSON:
 //
 //   ["start", name, ip, port]     its address; a name that has run before keeps its state
 //   ["meet", name, addresses]

@@ -1,7 +1,8 @@
-// Tries `halley lab crawl` against known truth. A tenth of a network's nodes restart under new ids, a tenth move, and a twentieth are
-// replaced by nodes elsewhere. Then 5 % of the packets between machines are lost, in each direction, and the crawl begins. NetworkX reads
-// its graph, which is compared with what the nodes' own programs report. Most nodes of libtorrent also take a new id when they
-// learn their address (BEP 42), so half of their entries are stale.
+// Tries `halley lab crawl` against known truth. A tenth of a network's nodes restart under new ids,
+// a tenth move, and a twentieth are replaced by nodes elsewhere. Then 5 % of the packets between
+// machines are lost, in each direction, and the crawl begins. NetworkX reads its graph, which is
+// compared with what the nodes' own programs report. Most nodes of libtorrent also take a new id
+// when they learn their address (BEP 42), so half of their entries are stale.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -107,7 +108,8 @@ async function buildNetwork(internet: Internet, kind: Kind) {
     nodes[at] = await start(...ways[turn % ways.length]!)
   }
   for (const at of changed) await meet(at, meets)
-  // libtorrent names a node only once that has answered it, and no crawler can find a node that nobody names.
+  // libtorrent names a node only once that has answered it, and no crawler can find a node that
+  // nobody names.
   for (const at of changed) await call('meet', nodes[(at + 4) % size]!.name, [nodes[at]!.address])
   await settle()
   return { first: nodes[0]!.address, readTruth }

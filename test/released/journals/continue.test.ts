@@ -1,5 +1,5 @@
-// Runs that a release has left in the midst of their races and cancellations continue with today's code. They must end as they did with
-// the release, and each call must take effect once.
+// Runs that a release has left in the midst of their races and cancellations continue with today's
+// code. They must end as they did with the release, and each call must take effect once.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNode } from '@halley/testing'

@@ -1,4 +1,5 @@
-// The runs of races.ts, and what happens to them from outside. Hour 0 is when the release stops, and today's code takes over.
+// The runs of races.ts, and what happens to them from outside. Hour 0 is when the release stops,
+// and today's code takes over.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -45,7 +46,10 @@ export interface Recording {
 /** The previous release under today's rules. */
 export const LATEST = '1812450b-0.5'
 
-/** A suffix names the rules that the workflow declared. 0.7.0 and 0.8.0 recorded the same bytes as ec452fce. */
+/**
+ * A suffix names the rules that the workflow declared. 0.7.0 and 0.8.0 recorded the same bytes as
+ * ec452fce.
+ */
 const RECORDINGS = [
   'be430ab1',
   'f6bb5149',

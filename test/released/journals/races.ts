@@ -1,6 +1,7 @@
-// The workflow whose journals are recorded (record.ts). Each scene ends within six hours, and gets the signals that plays.ts lists for it.
-// Signals and cancellations come at whole hours and timers are due in between, so the result does not depend on the latency of a step.
-// What does depend on it is only logged.
+// The workflow whose journals are recorded (record.ts). Each scene ends within six hours, and gets
+// the signals that plays.ts lists for it. Signals and cancellations come at whole hours and timers
+// are due in between, so the result does not depend on the latency of a step. What does depend on
+// it is only logged.
 //
 // The journals of the previous release must replay with this file, so add scenes, but change none.
 import { comet } from '@halley/aso'

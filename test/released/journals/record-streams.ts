@@ -1,4 +1,5 @@
-// Lets a release run streams.ts, as record.ts does with races.ts, and saves what streams.test.ts needs.
+// Lets a release run streams.ts, as record.ts does with races.ts, and saves what streams.test.ts
+// needs.
 //
 //   node test/released/journals/record-streams.ts CHECKOUT COMMIT [RULES]
 import type { TestNode } from '@halley/testing'

@@ -36,7 +36,10 @@ export default class Ledger {
 /** The hours that a run has behind it at the stop. */
 const AGES = [0, 1, 2, 3, 4]
 
-/** Each scene is stopped at each age: undisturbed, while it cleans up after a cancellation, and an hour before one. */
+/**
+ * Each scene is stopped at each age: undisturbed, while it cleans up after a cancellation, and an
+ * hour before one.
+ */
 const plays = (Object.keys(SIGNALS) as Scene[]).flatMap((scene) =>
   AGES.flatMap((age): Play[] => [
     { id: `${scene}, stopped at ${age}`, scene, startsAt: 0 - age },
@@ -75,7 +78,8 @@ const endings = await finish(network, plays, time)
 
 const sandbox = await createSandbox(TRIAL_SANDBOX)
 const runs: Recording['runs'][number][] = []
-// The age of an undisturbed run makes no difference to its whole journal, and neither does that of a cancellation.
+// The age of an undisturbed run makes no difference to its whole journal, and neither does that of
+// a cancellation.
 const whole = plays.filter(
   ({ startsAt, cancelsAt }) => cancelsAt === 0 || (!cancelsAt && startsAt === 0)
 )

@@ -1,4 +1,5 @@
-// What record.ts and record-streams.ts share: their arguments, the release's modules, and the saving.
+// What record.ts and record-streams.ts share: their arguments, the release's modules, and the
+// saving.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

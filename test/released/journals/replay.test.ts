@@ -1,5 +1,6 @@
-// The journals that releases have written for races.ts must replay with today's engine: the same steps, log lines and results. The log
-// lines have the winner of each race, the clock, and a random number.
+// The journals that releases have written for races.ts must replay with today's engine: the same
+// steps, log lines and results. The log lines have the winner of each race, the clock, and a random
+// number.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// A run keeps the rules under which it has begun, and so its streams. The races of streams.ts have other
-// winners under the 0.3 rules than under later ones.
+// A run keeps the rules under which it has begun, and so its streams. The races of streams.ts have
+// other winners under the 0.3 rules than under later ones.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
-// A workflow whose steps depend on the rules of its run: on the order in which streams settle their promises, and on the class of an error.
-// record-streams.ts has saved its journals, which must replay with this file. So do not change it.
+// A workflow whose steps depend on the rules of its run: on the order in which streams settle their
+// promises, and on the class of an error. record-streams.ts has saved its journals, which must
+// replay with this file. So do not change it.
 import { comet } from '@halley/aso'
 
 /** A test changes this in the text, to resume a run with other code. */

@@ -1,8 +1,10 @@
-// Keeps one host from crowding a swarm out with its ports. The rule: a public address or IPv6 /64 has four places in a swarm, which go to its
-// latest peers. Its other peers are spares. A private address has no limit, because it may stand for a whole site.
+// Keeps one host from crowding a swarm out with its ports. The rule: a public address or IPv6 /64
+// has four places in a swarm, which go to its latest peers. Its other peers are spares. A private
+// address has no limit, because it may stand for a whole site.
 //
-// Spares are never candidates for a choice of peers (choice/, mainline/proximity.ts), and the DHT's objects drop them (swarm/places.ts). The
-// tables keep them, and list them last (table/peers.ts). A tracker object that keeps its peers makes its own rules.
+// Spares are never candidates for a choice of peers (choice/, mainline/proximity.ts), and the DHT's
+// objects drop them (swarm/places.ts). The tables keep them, and list them last (table/peers.ts). A
+// tracker object that keeps its peers makes its own rules.
 
 import { holderOf, isLocal } from '@halley/mainline'
 import { CountMap } from '@halley/model'

@@ -1,7 +1,10 @@
-// The operator's API of the network's BitTorrent trackers: swarms, settings, the lists of allowed and denied torrents, users' keys (passkeys) and
-// the feed of their traffic. The HTTP gateway serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates it.
+// The operator's API of the network's BitTorrent trackers: swarms, settings, the lists of allowed
+// and denied torrents, users' keys (passkeys) and the feed of their traffic. The HTTP gateway
+// serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates
+// it.
 //
-// `policy` has the settings and the lists. `table` has the swarms, and `traffic` each key's bytes. The `ledger` replicates both between the gateways.
+// `policy` has the settings and the lists. `table` has the swarms, and `traffic` each key's bytes.
+// The `ledger` replicates both between the gateways.
 import { hash, randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { parseDuration } from '@halley/model'
@@ -39,7 +42,10 @@ export interface AdminParts {
   now(): number
   /** Resolves when the swarms and peers that the policy refuses are gone. */
   enforced(): Promise<void>
-  /** Removes all peers of a swarm (the peers of one torrent) from the Halley objects that hold it (swarm/keeper.ts). */
+  /**
+   * Removes all peers of a swarm (the peers of one torrent) from the Halley objects that hold it
+   * (swarm/keeper.ts).
+   */
   endObjects(infoHash: Uint8Array): Promise<unknown>
 }
 
@@ -75,13 +81,19 @@ interface Paging {
   readonly limit: number
 }
 
-/** Denying up to this many torrents at once also empties their swarms' objects, at two gets each. With more, the peers are only hidden until they expire. */
+/**
+ * Denying up to this many torrents at once also empties their swarms' objects, at two gets each.
+ * With more, the peers are only hidden until they expire.
+ */
 const ENDED_OBJECTS = 100
 /** Each takes two gets or four, and 41 bytes of a URL. */
 const MAX_COUNTED = 100
 /** A long list yields to the event loop after this many. */
 const HASHES_AT_ONCE = 20_000
-/** A list holds the second until which each name is listed. This value marks a removed name, and `NEVER` one that does not expire. */
+/**
+ * A list holds the second until which each name is listed. This value marks a removed name, and
+ * `NEVER` one that does not expire.
+ */
 const REMOVED = 0
 /** A deployed tracker object is a part of the policy, which has to fit into one value. */
 const CODE_BYTES = 256 * 1_024
@@ -239,7 +251,10 @@ export class TrackerAdmin {
     return { hashes, ...(hashes.length === limit && { next: hashes.at(-1) as string }) }
   }
 
-  /** Makes a key valid: a new one, or the given one, which keeps its counts of uploaded and downloaded bytes. */
+  /**
+   * Makes a key valid: a new one, or the given one, which keeps its counts of uploaded and
+   * downloaded bytes.
+   */
   async addKey({
     key = randomBytes(16).toString('hex'),
     ttl
@@ -302,7 +317,10 @@ export class TrackerAdmin {
     throw invalid('the lists are "allow" and "deny"')
   }
 
-  /** Waits for the policy, and for a round of the ledger, after which the tables show all that any gateway has logged. */
+  /**
+   * Waits for the policy, and for a round of the ledger, after which the tables show all that any
+   * gateway has logged.
+   */
   #catchUp(): Promise<unknown> {
     return passOn(Promise.all([this.#parts.policy.loading(), this.#parts.ledger.commitLazily()]))
   }

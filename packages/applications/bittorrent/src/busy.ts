@@ -1,4 +1,5 @@
-// Retries requests to the Halley network with exponential backoff, while the node is busy or slow, and limits how long clients wait for them.
+// Retries requests to the Halley network with exponential backoff, while the node is busy or slow,
+// and limits how long clients wait for them.
 import { setTimeout } from 'node:timers/promises'
 import { retry } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
@@ -9,7 +10,10 @@ import { BittorrentError } from './errors.ts'
 const FIRST_PAUSE_MS = 100
 const RETRIES = 5
 
-/** Retries a request that the node refuses as BUSY. The refusal has changed nothing, and BitTorrent clients would wait minutes to retry. */
+/**
+ * Retries a request that the node refuses as BUSY. The refusal has changed nothing, and BitTorrent
+ * clients would wait minutes to retry.
+ */
 export function whileBusy<T>(request: () => Promise<T>): Promise<T> {
   return repeat(request, ['BUSY'])
 }
@@ -29,18 +33,29 @@ function repeat<T>(request: () => Promise<T>, codes: readonly string[]): Promise
   })
 }
 
-/** How long a client of the DHT waits for an object: longer than for a round of the ledger, and less than the 5 s after which some give up. */
+/**
+ * How long a client of the DHT waits for an object: longer than for a round of the ledger, and less
+ * than the 5 s after which some give up.
+ */
 const OBJECT_WAIT_MS = 4_500
 
-/** Limits a client's wait for a result, unless that is there already. @throws BittorrentError SWARM_UNREACHABLE */
+/**
+ * Limits a client's wait for a result, unless that is there already.
+ * @throws BittorrentError SWARM_UNREACHABLE
+ */
 export function inTime<T>(result: T, limitMs = OBJECT_WAIT_MS): T {
   return result instanceof Promise ? (within(limitMs, result) as T) : result
 }
 
-/** A timeout is counted in steps of this length, so that a pause of this process does not use it up. */
+/**
+ * A timeout is counted in steps of this length, so that a pause of this process does not use it up.
+ */
 const STEP_MS = 100
 
-/** Waits for a request, which continues if it takes too long. @throws BittorrentError SWARM_UNREACHABLE */
+/**
+ * Waits for a request, which continues if it takes too long.
+ * @throws BittorrentError SWARM_UNREACHABLE
+ */
 export function within<T>(ms: number, request: Promise<T>): Promise<T> {
   const late = Promise.withResolvers<never>()
   let waitedMs = 0

@@ -1,4 +1,5 @@
-// The counters and gauges of the BitTorrent gateway, each with its description. The site's page of metrics and `/metrics` show them.
+// The counters and gauges of the BitTorrent gateway, each with its description. The site's page of
+// metrics and `/metrics` show them.
 import { steadyMs } from '@halley/clock'
 import { Counts } from '@halley/model'
 import { Announcements } from './inspect/announcements.ts'
@@ -90,7 +91,9 @@ export function throttled<T>(
 export class BittorrentCounts extends Counts<BittorrentCount> {
   readonly history: Announcements
   readonly #onFault: (error: unknown) => void
-  /** Each kind of warning is throttled by itself, so that a flood of one does not hide the others. */
+  /**
+   * Each kind of warning is throttled by itself, so that a flood of one does not hide the others.
+   */
   readonly #warn: (kind: string, warning: string) => void
 
   constructor(
@@ -112,7 +115,11 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
     this.history.add(...announcement)
   }
 
-  /** Warns that requests are refused by a rate limit. @param what such as "announcements by the DHT" @param flag raises the limit of an address */
+  /**
+   * Warns that requests are refused by a rate limit.
+   * @param what such as "announcements by the DHT"
+   * @param flag raises the limit of an address
+   */
   limited(what: string, whose: 'address' | 'all', ip: string, flag?: string): void {
     const [senders, raise] =
       whose === 'address' ? [ip, flag] : ['all addresses together', flag && `${flag}-all`]
@@ -128,7 +135,10 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
     this.#warn(queue, `the queue of ${queue} is full: ${consequence}`)
   }
 
-  /** Counts packets that the kernel has dropped, and warns of them. @param total at this address, since the start */
+  /**
+   * Counts packets that the kernel has dropped, and warns of them.
+   * @param total at this address, since the start
+   */
   overflowed(address: string, count: number, total: number): void {
     this.add('packetsOverflowed', count)
     this.#warn(
@@ -171,7 +181,10 @@ const GAUGES = {
   trackerSockets: 'open connections to this gateway’s WebSocket tracker'
 } as const
 
-/** @param read returns the values of the gauges; one that is missing is 0. It is called for each gauge */
+/**
+ * @param read returns the values of the gauges; one that is missing is 0. It is called for each
+ *   gauge
+ */
 export function metricsOf(
   counts: BittorrentCounts,
   read: () => Partial<Record<keyof typeof GAUGES, number>>

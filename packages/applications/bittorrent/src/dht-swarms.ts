@@ -1,7 +1,9 @@
-// The swarms that the Mainline node serves, under the network's policy. They are kept apart from those of the trackers unless the operator
-// joins the two: the DHT answers anybody, and a tracker cannot tell which torrents are private (BEP 27).
+// The swarms that the Mainline node serves, under the network's policy. They are kept apart from
+// those of the trackers unless the operator joins the two: the DHT answers anybody, and a tracker
+// cannot tell which torrents are private (BEP 27).
 //
-// If they are joined, `TableSwarms` answers from memory, and lets announcements share the ledger's rounds.
+// If they are joined, `TableSwarms` answers from memory, and lets announcements share the ledger's
+// rounds.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Endpoint, Family } from '@halley/mainline'
@@ -16,7 +18,10 @@ import { UNREGISTERED } from './tracker/core.ts'
 
 /** Time between two batches of announcements. No download waits for their answers. */
 const GATHER_MS = 100
-/** Lookups per second that may read the other gateways' logs before they report an unknown swarm. The rest may miss the last second. */
+/**
+ * Lookups per second that may read the other gateways' logs before they report an unknown swarm.
+ * The rest may miss the last second.
+ */
 const CATCH_UPS = { address: 1, all: 2, burst: 10 } as const
 /** How long a lookup waits for the network. Some clients give up after two seconds. */
 const LOOKUP_MS = 1_500
@@ -24,7 +29,10 @@ const LOOKUP_MS = 1_500
 /** @param store returns the store that is in use */
 export function dhtSwarms(rules: Rules, store: () => Swarms, history?: Announcements): Swarms {
   let isOverdue = false
-  /** Queries wait for the policy only once. A gateway that has never had a quorum would otherwise stall every lookup that passes it. */
+  /**
+   * Queries wait for the policy only once. A gateway that has never had a quorum would otherwise
+   * stall every lookup that passes it.
+   */
   const waitForPolicy = async () => {
     const loading = rules.loading()
     if (loading === undefined || isOverdue) return
@@ -52,7 +60,8 @@ export function dhtSwarms(rules: Rules, store: () => Swarms, history?: Announcem
       const stored = store()
         .announce(infoHash, peer, what)
         .catch((error: unknown) => {
-          // A client would drop a gateway that answers with errors throughout an outage. But one that is busy or slow is worth a retry.
+          // A client would drop a gateway that answers with errors throughout an outage. But one
+          // that is busy or slow is worth a retry.
           const { code, details } = tolerateOutage(error)
           if (code === 'SWARM_BUSY' || details.cause === 'TIMEOUT') throw error
         })

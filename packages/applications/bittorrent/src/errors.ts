@@ -45,7 +45,10 @@ export class BittorrentError extends CodedError<BittorrentErrorCode> {
   override name = 'BittorrentError'
 }
 
-/** A refusal whose reason the client is told. @param interval seconds until the client should return */
+/**
+ * A refusal whose reason the client is told.
+ * @param interval seconds until the client should return
+ */
 export function refused(why: string, interval?: number): BittorrentError {
   return new BittorrentError('TRACKER_REFUSED', why, defined({ interval }))
 }
@@ -80,13 +83,19 @@ export function isOutage(error: unknown): error is BittorrentError {
   )
 }
 
-/** For `catch`, where a gateway continues with the peers that it has. Returns an outage, and throws any other error. */
+/**
+ * For `catch`, where a gateway continues with the peers that it has. Returns an outage, and throws
+ * any other error.
+ */
 export function tolerateOutage(error: unknown): BittorrentError {
   if (isOutage(error)) return error
   throw error
 }
 
-/** The error for a request to the network that failed. @param key of the object that the request was for */
+/**
+ * The error for a request to the network that failed.
+ * @param key of the object that the request was for
+ */
 export function swarmError(key: string, error: unknown): BittorrentError {
   if (error instanceof BittorrentError) return error
   const { code, message } =

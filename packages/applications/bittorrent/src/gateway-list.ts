@@ -1,7 +1,9 @@
-// Lets the BitTorrent gateways of a network find each other's nodes in BitTorrent's Mainline DHT, so that each can name the others to its clients.
+// Lets the BitTorrent gateways of a network find each other's nodes in BitTorrent's Mainline DHT,
+// so that each can name the others to its clients.
 //
-// The list is a shared map (shared-map.ts) from each Mainline node's id to its addresses. A gateway writes its own entries, renews them while it runs,
-// and watches those of the others. An entry that is not renewed expires.
+// The list is a shared map (shared-map.ts) from each Mainline node's id to its addresses. A gateway
+// writes its own entries, renews them while it runs, and watches those of the others. An entry that
+// is not renewed expires.
 import { isIP } from 'node:net'
 import { every } from '@halley/clock'
 import type { Contact } from '@halley/mainline'
@@ -15,7 +17,10 @@ import { SharedMap, valuesOf } from './shared-map.ts'
 export interface GatewayListOptions {
   /** Milliseconds since 1970. */
   now(): number
-  /** The multiaddrs of the Halley node. Behind NAT, only they have the machine's public address. Default: none. */
+  /**
+   * The multiaddrs of the Halley node. Behind NAT, only they have the machine's public address.
+   * Default: none.
+   */
   multiaddrs?(): readonly string[]
   /** Counters to increase. Default: none. */
   readonly counts?: BittorrentCounts
@@ -41,14 +46,16 @@ export function joinGatewayList(
   let writing: Promise<void> | undefined
 
   const check = () => {
-    // Nothing is written before the list was read once. The first node of a network would log failed writes until the others have started.
+    // Nothing is written before the list was read once. The first node of a network would log
+    // failed writes until the others have started.
     if (!isRead || stopping.signal.aborted) return
     const entries = [...list.entries()].sort((a, b) => b.at - a.at)
     const own = new Map(mainline.contacts().map((contact) => [contact.id.toString('hex'), contact]))
     const others = entries.filter(({ name, at }) => !own.has(name) && now() - at < EXPIRY_MS)
     mainline.setGateways(others.flatMap(({ name, value }) => contactsOf(name, value)))
 
-    // An own entry is written if it is missing, has changed or is due for renewal. That write also removes the expired entries.
+    // An own entry is written if it is missing, has changed or is due for renewal. That write also
+    // removes the expired entries.
     const changes: Record<string, Entry | null> = {}
     for (const [id, contact] of own) {
       const entry = { ips: ipsOf(contact, multiaddrs()), port: contact.port }
@@ -83,7 +90,10 @@ export function joinGatewayList(
 
 type Entry = { readonly ips: string[]; readonly port: number }
 
-/** The addresses at which others may reach a socket. For a wildcard address these are the machine's, the public ones first. */
+/**
+ * The addresses at which others may reach a socket. For a wildcard address these are the machine's,
+ * the public ones first.
+ */
 function ipsOf({ ip }: Endpoint, multiaddrs: readonly string[]): string[] {
   if (isUnicast(ip)) return [ip]
   const direct = multiaddrs.filter((address) => !address.includes('/p2p-circuit'))

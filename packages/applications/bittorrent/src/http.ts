@@ -1,4 +1,5 @@
-// The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits the connections of each address, and their time.
+// The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits the
+// connections of each address, and their time.
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
@@ -20,7 +21,10 @@ import { listenError } from './errors.ts'
 const HEADER_BYTES = 8_192
 /** Open connections of one server, besides WebSockets. */
 const MAX_CONNECTIONS = 10_000
-/** Connections that may wait to be accepted: the default limit of Linux. Beyond it, clients repeat their handshake after 1, 3, 7 and 15 s. */
+/**
+ * Connections that may wait to be accepted: the default limit of Linux. Beyond it, clients repeat
+ * their handshake after 1, 3, 7 and 15 s.
+ */
 export const BACKLOG = 4_096
 /** Time for a client to send all headers. */
 const HEADERS_MS = 10_000
@@ -28,7 +32,10 @@ const HEADERS_MS = 10_000
 const REQUEST_MS = 15_000
 /** Interval at which the two timeouts above are checked. */
 const CHECK_MS = 1_000
-/** Time after which a client that reads no answers is disconnected: longer than any announcement takes. */
+/**
+ * Time after which a client that reads no answers is disconnected: longer than any announcement
+ * takes.
+ */
 const STALLED_MS = 60_000
 /** Time that an idle connection is kept open. */
 const IDLE_MS = 5_000
@@ -84,7 +91,8 @@ export function createHttpServer(options: HttpServerOptions, listener: RequestLi
     }
     socket.destroy()
   })
-  // A connection could not be accepted, as when the process has no file descriptors left. Without a listener that would end the process.
+  // A connection could not be accepted, as when the process has no file descriptors left. Without a
+  // listener that would end the process.
   server.once('listening', () => server.on('error', counts.fault))
   return server
 }
@@ -119,8 +127,9 @@ export async function listenHttp(
 }
 
 /**
- * Makes the kernel reset all connections that wait to be accepted, by closing the port and opening it again. Open connections stay.
- * Accepting and closing each one would cost a third of an answer, and a round of the event loop.
+ * Makes the kernel reset all connections that wait to be accepted, by closing the port and opening
+ * it again. Open connections stay. Accepting and closing each one would cost a third of an answer,
+ * and a round of the event loop.
  */
 export function resetWaiting(server: Server): void {
   const reopen = () => {

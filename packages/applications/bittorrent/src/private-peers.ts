@@ -1,5 +1,5 @@
-// Decides whether a BitTorrent peer may announce a private IP address, such as 10.0.0.5. Peers on the internet cannot reach such an
-// address, so it depends on where the gateway listens:
+// Decides whether a BitTorrent peer may announce a private IP address, such as 10.0.0.5. Peers on
+// the internet cannot reach such an address, so it depends on where the gateway listens:
 //
 //   at a private address     all private peers are accepted
 //   at a wildcard address    those in a network of this machine
@@ -9,7 +9,10 @@ import { type Endpoint, isLocal } from '@halley/mainline'
 import { typeOf } from '@halley/network/ip'
 import { machineAddresses } from 'halley/internal'
 
-/** The networks of the machine may change. If a peer is in none of them, they are read again, but not more often than this. */
+/**
+ * The networks of the machine may change. If a peer is in none of them, they are read again, but
+ * not more often than this.
+ */
 const READ_MS = 10_000
 
 /**

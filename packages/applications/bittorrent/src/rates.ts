@@ -1,7 +1,9 @@
-// Limits how often a client may send an expensive request: a token bucket for each address, and one for all addresses together.
+// Limits how often a client may send an expensive request: a token bucket for each address, and one
+// for all addresses together.
 //
-// A local address may be a proxy or a NAT with many clients behind it, so it may exceed its own rate. It can do so only while the common
-// bucket is more than half full, which leaves the other half to the others.
+// A local address may be a proxy or a NAT with many clients behind it, so it may exceed its own
+// rate. It can do so only while the common bucket is more than half full, which leaves the other
+// half to the others.
 
 import { holderOf, isLocal } from '@halley/mainline'
 import { LruMap, type Rate, TokenBucket } from '@halley/model'
@@ -14,7 +16,10 @@ export interface Rates {
   readonly all: number
   /** Size of the buckets: as many requests as in this many seconds may come at once. */
   readonly burst: number
-  /** A larger bucket for each address: a client announces all its torrents when it starts. Default: none. */
+  /**
+   * A larger bucket for each address: a client announces all its torrents when it starts. Default:
+   * none.
+   */
   readonly start?: number
 }
 
@@ -39,8 +44,8 @@ export class RateLimit {
 
   /**
    * Counts a request.
-   * @param isServed false if it will be refused anyway. It is then charged only to its address, which may be forged, and not to the common
-   * bucket
+   * @param isServed false if it will be refused anyway. It is then charged only to its address,
+   *   which may be forged, and not to the common bucket
    * @returns undefined if it is allowed, otherwise whose limit is reached
    */
   take(ip: string, now: number, isServed = true): 'address' | 'all' | undefined {

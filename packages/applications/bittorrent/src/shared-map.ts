@@ -1,7 +1,8 @@
-// A small map that all gateways share, stored as one plain value. The latest write of each name wins, so concurrent versions merge without
-// losing changes of different names.
+// A small map that all gateways share, stored as one plain value. The latest write of each name
+// wins, so concurrent versions merge without losing changes of different names.
 //
-// This package merges its shared data itself, because an object's handlers run on a budget, and a takedown has to work during a flood.
+// This package merges its shared data itself, because an object's handlers run on a budget, and a
+// takedown has to work during a flood.
 import { eachOf } from '@halley/clock'
 import { isPlainObject, TRACKER_PREFIX } from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
@@ -11,7 +12,9 @@ import { hasCode } from './errors.ts'
 /** A value with the time of its write. Null marks a removed name. */
 type Stamped = readonly [at: number, value: Value]
 
-/** How long a removal is remembered: the network's grace time, after which no old version returns. */
+/**
+ * How long a removal is remembered: the network's grace time, after which no old version returns.
+ */
 const REMOVED_MS = 7 * 86_400_000
 
 export class SharedMap {
@@ -41,7 +44,9 @@ export class SharedMap {
     return Object.fromEntries(this.#entries)
   }
 
-  /** Merges a stored value. Merging never drops an entry, so a stale or empty read changes nothing. */
+  /**
+   * Merges a stored value. Merging never drops an entry, so a stale or empty read changes nothing.
+   */
   merge(stored: unknown): void {
     if (!isPlainObject(stored)) return
     for (const [name, entry] of Object.entries(stored)) {
@@ -65,9 +70,13 @@ export class SharedMap {
     return this.#put(changes, (heldAt = 0) => Math.max(this.#now(), heldAt + 1))
   }
 
-  /** Gives a name its first value. It loses to every write, and to earlier proposals, even those that this node has not seen. */
+  /**
+   * Gives a name its first value. It loses to every write, and to earlier proposals, even those
+   * that this node has not seen.
+   */
   propose(name: string, value: Value): Promise<void> {
-    // A proposal's time is negative. So it loses to any write, and to a proposal with a smaller clock reading.
+    // A proposal's time is negative. So it loses to any write, and to a proposal with a smaller
+    // clock reading.
     return this.#put({ [name]: value }, (heldAt) =>
       heldAt === undefined ? -this.#now() : undefined
     )
@@ -126,6 +135,7 @@ export function inParallel<T>(
   items: Iterable<T>,
   act: (item: T) => Promise<unknown>
 ): Promise<void> {
-  // All calls end before the first failure is passed on, so that a retry does not overlap with them.
+  // All calls end before the first failure is passed on, so that a retry does not overlap with
+  // them.
   return eachOf(items, { atOnce: 4, onFailure: 'continue' }, (item) => whileBusy(() => act(item)))
 }

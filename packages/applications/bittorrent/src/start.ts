@@ -1,11 +1,16 @@
-// Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep their swarms in Halley's network.
-// `halley start --bittorrent … --tracker …` starts the gateway after the Halley node, and stops it before that node.
+// Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep
+// their swarms in Halley's network. `halley start --bittorrent … --tracker …` starts the gateway
+// after the Halley node, and stops it before that node.
 //
-//   ledger          replicates tables between the gateways. `table` has the trackers' swarms (the peers of each torrent), and `traffic` each user's bytes
+//   ledger          replicates tables between the gateways. `table` has the trackers' swarms (the
+//                   peers of each torrent), and `traffic` each user's bytes
 //   stores          serve the swarms from the tables or from objects, as the tracker object demands
-//   feed            a numbered list of the users' traffic, for a private tracker's web site. Its entries wait in the ledger until they are published
-//   policy          the settings, the allowed and denied torrents, and the users' keys. An enforcement removes the peers that it now refuses
-//   items           the values that clients store in the DHT (BEP 44), which the pkarr relay serves too
+//   feed            a numbered list of the users' traffic, for a private tracker's web site. Its
+//                   entries wait in the ledger until they are published
+//   policy          the settings, the allowed and denied torrents, and the users' keys. An
+//                   enforcement removes the peers that it now refuses
+//   items           the values that clients store in the DHT (BEP 44), which the pkarr relay serves
+//                   too
 
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
@@ -41,25 +46,42 @@ export interface BittorrentOptions {
   readonly mainline?: readonly string[]
   /** HOST:PORT of Mainline nodes to join. Default: none. */
   readonly bootstrap?: readonly string[]
-  /** Whether the Mainline node offers near peers to clients that ask all gateways. Default: false. */
+  /**
+   * Whether the Mainline node offers near peers to clients that ask all gateways. Default: false.
+   */
   readonly proximity?: boolean
   /** Whether the UDP and HTTP trackers offer near peers. Default: false. */
   readonly trackerProximity?: boolean
-  /** HOST:PORT of the trackers, one or several. Each serves HTTP and WebSockets on its TCP port, and the UDP protocol on its UDP port. Default: none. */
+  /**
+   * HOST:PORT of the trackers, one or several. Each serves HTTP and WebSockets on its TCP port, and
+   * the UDP protocol on its UDP port. Default: none.
+   */
   readonly tracker?: string | readonly string[]
-  /** Addresses, or ranges of them, of proxies in front of the trackers and the relay. Their `X-Forwarded-For` is trusted. Default: none. */
+  /**
+   * Addresses, or ranges of them, of proxies in front of the trackers and the relay. Their
+   * `X-Forwarded-For` is trusted. Default: none.
+   */
   readonly trackerProxies?: readonly string[]
   /** HOST:PORT of a relay for pkarr clients. Default: none. */
   readonly pkarr?: string
   /** Code of the object that chooses the peers, unless one is deployed. Default: none. */
   readonly trackerObject?: string
-  /** Accepted announcements per second, for the DHT and the trackers separately. Default: their limits.ts. */
+  /**
+   * Accepted announcements per second, for the DHT and the trackers separately. Default: their
+   * limits.ts.
+   */
   readonly rates?: RateOptions
-  /** Folder in which the ids of the Mainline node and the settings are kept for the next start. Default: none. */
+  /**
+   * Folder in which the ids of the Mainline node and the settings are kept for the next start.
+   * Default: none.
+   */
   readonly folder?: string
   /** The node's measure of load, to which the gateway's queues report. Default: none. */
   readonly meter?: LoadMeter | undefined
-  /** Called with an internal error, at most once in ten seconds. It has ended only the request in which it occurred. */
+  /**
+   * Called with an internal error, at most once in ten seconds. It has ended only the request in
+   * which it occurred.
+   */
   readonly onFault?: (error: unknown) => void
   /** Called with a warning for the operator. */
   readonly onNotice?: (warning: string) => void
@@ -82,7 +104,10 @@ export interface Bittorrent {
   stop(): Promise<void>
 }
 
-/** @throws MainlineError ADDRESS_INVALID; BittorrentError PORT_IN_USE, LISTEN_FAILED; HalleyError CODE_INVALID */
+/**
+ * @throws MainlineError ADDRESS_INVALID; BittorrentError PORT_IN_USE, LISTEN_FAILED; HalleyError
+ *   CODE_INVALID
+ */
 export async function startBittorrent(
   node: HalleyNode,
   options: BittorrentOptions
@@ -136,7 +161,10 @@ export async function startBittorrent(
     onNotice
   })
   let publishing: Promise<void> | undefined
-  /** Why the last attempt to publish the feed failed. An outage is reported once, and again if its cause changes. */
+  /**
+   * Why the last attempt to publish the feed failed. An outage is reported once, and again if its
+   * cause changes.
+   */
   let feedFailure: string | undefined
   const feedFailed = ({ message, code = message }: Error & { code?: string }) => {
     counts.add('feedFailures')
@@ -266,7 +294,10 @@ export async function startBittorrent(
   }
 }
 
-/** The wall clock, corrected if it is far off from those of the other nodes. Otherwise the others would expire this gateway's peers. */
+/**
+ * The wall clock, corrected if it is far off from those of the other nodes. Otherwise the others
+ * would expire this gateway's peers.
+ */
 function networkClock(node: HalleyNode): { now(): number; stop(): void } {
   let aheadMs = node.status().clockAheadMs ?? 0
   const stop = every(CLOCK_MS, () => {
@@ -282,5 +313,8 @@ const PUBLISH_MS = 10_000
 const PUBLISHING_MS = 3_000
 /** The interval at which the peers of expired keys are removed. */
 const EXPIRED_KEYS_MS = 30_000
-/** How long a first start waits for `copyEarlierSwarms`, which then continues while clients are served. */
+/**
+ * How long a first start waits for `copyEarlierSwarms`, which then continues while clients are
+ * served.
+ */
 const COPYING_MS = 3_000

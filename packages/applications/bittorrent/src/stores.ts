@@ -1,4 +1,5 @@
-// Decides where the swarms are kept, and who chooses a client's peers. That depends on the tracker object, which may be deployed at any time:
+// Decides where the swarms are kept, and who chooses a client's peers. That depends on the tracker
+// object, which may be deployed at any time:
 //
 //   tracker object           the trackers' swarms are in   the DHT's are in        peers are chosen by
 //   none                     a table (table/)              objects (swarm/)        their store
@@ -89,7 +90,10 @@ export class Stores {
     return this.#current().sources.slice(0, this.#parts.policy.settings.joinDht ? 1 : 2)
   }
 
-  /** Removes the peers of refused torrents from the tables. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /**
+   * Removes the peers of refused torrents from the tables.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
   async endRefused(): Promise<void> {
     const { policy, table, dhtTable } = this.#parts
     for (const keeper of this.#arrangement?.keepers ?? [])

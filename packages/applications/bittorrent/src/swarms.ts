@@ -1,6 +1,7 @@
-// The interfaces between the protocols (the Mainline DHT and the trackers) and the stores of swarms: swarm/keeper.ts has them in objects of
-// Halley, and table/swarm-table.ts in the memory of every gateway. A swarm is the set of peers of one torrent, and is identified by the
-// torrent's info-hash of 20 bytes.
+// The interfaces between the protocols (the Mainline DHT and the trackers) and the stores of
+// swarms: swarm/keeper.ts has them in objects of Halley, and table/swarm-table.ts in the memory of
+// every gateway. A swarm is the set of peers of one torrent, and is identified by the torrent's
+// info-hash of 20 bytes.
 
 import type { TrackerClient } from '@halley/aso'
 import type { Endpoint, Family } from '@halley/mainline'
@@ -24,11 +25,16 @@ export interface SwarmPeer extends Endpoint {
 }
 
 export interface Announcement {
-  /** Absent for a periodic announcement, and for all announcements by the DHT, which has no events (BEP 5). */
+  /**
+   * Absent for a periodic announcement, and for all announcements by the DHT, which has no events
+   * (BEP 5).
+   */
   readonly event?: (typeof EVENTS)[number] | undefined
   /** Whether the peer has the complete download. Absent if it did not say. */
   readonly seed?: boolean | undefined
-  /** With an event: the name that the client uses at each of its addresses, which is its peer id. */
+  /**
+   * With an event: the name that the client uses at each of its addresses, which is its peer id.
+   */
   readonly client?: string | undefined
   /** Round-trip time from this gateway to the peer, if it was measured. */
   readonly rttMs?: number | undefined
@@ -42,7 +48,10 @@ export interface Announcement {
   readonly program?: string | undefined
   /** The user's key, if it is valid. */
   readonly key?: string | undefined
-  /** When the peer expires, unless it announces itself again. Objects decide that themselves. Default: 45 minutes. */
+  /**
+   * When the peer expires, unless it announces itself again. Objects decide that themselves.
+   * Default: 45 minutes.
+   */
   readonly lifetimeMs?: number
 }
 
@@ -55,7 +64,10 @@ export interface Report extends Pick<Announcement, 'event' | 'seed'> {
   readonly bytes: readonly [number | undefined, number | undefined]
   /** The client's address and port. Reports of the same channel arrive in order. */
   readonly channel: string
-  /** Whether the request has libtorrent's form. The flag counts only if the peer id is libtorrent's too (table/traffic.ts). */
+  /**
+   * Whether the request has libtorrent's form. The flag counts only if the peer id is libtorrent's
+   * too (table/traffic.ts).
+   */
   readonly isLibtorrent?: boolean | undefined
   /** When the peer expires, unless it reports again. */
   readonly lifetimeMs: number
@@ -65,9 +77,15 @@ export interface PeerQuery {
   /** Largest number of peers. */
   readonly max: number
   readonly family: Family
-  /** Whether seeds come first, as downloading peers need them. Absent if it is unknown what the client needs: then both are mixed. */
+  /**
+   * Whether seeds come first, as downloading peers need them. Absent if it is unknown what the
+   * client needs: then both are mixed.
+   */
   readonly seedsFirst?: boolean
-  /** The peers are a sample for a tracker object, in which every peer of the swarm has to occur now and then. Default: false. */
+  /**
+   * The peers are a sample for a tracker object, in which every peer of the swarm has to occur now
+   * and then. Default: false.
+   */
   readonly isSample?: boolean
   /** Default: `dht`. */
   readonly protocol?: TrackerClient['protocol'] | undefined
@@ -89,19 +107,35 @@ export type FoundPeers = readonly SwarmPeer[] | Promise<readonly SwarmPeer[]>
 
 /** What the Mainline node needs. */
 export interface Swarms {
-  /** Whether a tracker object has chosen the result of `peers`, so that nobody may be added to it. */
+  /**
+   * Whether a tracker object has chosen the result of `peers`, so that nobody may be added to it.
+   */
   readonly isChosen?: boolean | undefined
   /** Whether that choice depends on the client. */
   readonly isPerClient?: boolean | undefined
-  /** Set if the store uses round-trip times. With `probe`, they are worth a connection to the client (tracker/round-trips.ts). */
+  /**
+   * Set if the store uses round-trip times. With `probe`, they are worth a connection to the client
+   * (tracker/round-trips.ts).
+   */
   readonly timing?: 'cheap' | 'probe' | undefined
-  /** Resolves when the announcement is durable, or will be within a second (swarm/write-behind.ts). */
+  /**
+   * Resolves when the announcement is durable, or will be within a second (swarm/write-behind.ts).
+   */
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void>
-  /** Peers for the client at `requester`: most of them near the client, and some at random. An unknown swarm has no peers. */
+  /**
+   * Peers for the client at `requester`: most of them near the client, and some at random. An
+   * unknown swarm has no peers.
+   */
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers
-  /** All peers of the swarm, to count them. @param max about how many are needed; the result may have more */
+  /**
+   * All peers of the swarm, to count them.
+   * @param max about how many are needed; the result may have more
+   */
   allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<readonly SwarmPeer[]>
-  /** At most `max` info-hashes of swarms that have peers, and were announced through the DHT (BEP 51). */
+  /**
+   * At most `max` info-hashes of swarms that have peers, and were announced through the DHT
+   * (BEP 51).
+   */
   sample(max: number): readonly Uint8Array[]
 }
 
@@ -125,7 +159,10 @@ export interface Admission {
 /** What the trackers need. */
 export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
-  /** How many of the peers that a client wants should be of the other IP version. Absent if a tracker object chooses them. */
+  /**
+   * How many of the peers that a client wants should be of the other IP version. Absent if a
+   * tracker object chooses them.
+   */
   placesForOther?(
     infoHash: Uint8Array,
     requester: Endpoint,
@@ -133,7 +170,8 @@ export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   ): number | Promise<number>
   /**
    * Takes the place of `announce` and `offer` if a tracker object decides who joins.
-   * @param announcementOf is called when the peer is stored, with the interval that the object has chosen
+   * @param announcementOf is called when the peer is stored, with the interval that the object has
+   *   chosen
    */
   admit?(
     infoHash: Uint8Array,

@@ -1,4 +1,5 @@
-// Opens the UDP sockets of the DHT node and the tracker, and gives their failures the gateway's codes.
+// Opens the UDP sockets of the DHT node and the tracker, and gives their failures the gateway's
+// codes.
 
 import { type Endpoint, showEndpoint } from '@halley/mainline'
 import { listenUdp as listen, type UdpListener, type UdpReceiver } from 'halley/internal'

@@ -1,4 +1,5 @@
-// What the DHT serves under a policy, without one, and in an outage, and how it finds announcements that were made elsewhere.
+// What the DHT serves under a policy, without one, and in an outage, and how it finds announcements
+// that were made elsewhere.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compactOf, decode, type Encodable, type Endpoint, encode } from '@halley/mainline'

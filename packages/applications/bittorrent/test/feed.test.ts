@@ -1,4 +1,5 @@
-// The feed of a private tracker: what it counts, and that a reader gets each entry once through crashes and lost answers.
+// The feed of a private tracker: what it counts, and that a reader gets each entry once through
+// crashes and lost answers.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { deflateRawSync } from 'node:zlib'

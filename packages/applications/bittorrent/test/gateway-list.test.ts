@@ -16,7 +16,8 @@ test('gateways name each other without being told, and ignore entries that are m
     await Promise.all(gateways.map((gateway) => gateway.stop()))
     await node.stop()
   })
-  // With proximity an answer has no nodes of the routing table, so it shows exactly which gateways are known.
+  // With proximity an answer has no nodes of the routing table, so it shows exactly which gateways
+  // are known.
   const start = async () =>
     gateways.push(await startBittorrent(node, { mainline: ['127.0.0.1:0'], proximity: true }))
   await start()

@@ -1,4 +1,5 @@
-// A gateway on loopback, with a client for each way of finding peers. Peers are named by their ports.
+// A gateway on loopback, with a client for each way of finding peers. Peers are named by their
+// ports.
 import assert from 'node:assert/strict'
 import type { HalleyNode } from 'halley'
 import { type BittorrentOptions, startBittorrent } from '../src/start.ts'

@@ -1,4 +1,5 @@
-// Two gateways on real sockets share swarms and policy. In the first test one node stores for both; in the second, nodes come and go.
+// Two gateways on real sockets share swarms and policy. In the first test one node stores for both;
+// in the second, nodes come and go.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
-// One address cannot exhaust any resource, and an error in serving one client does not stop the process or the service.
+// One address cannot exhaust any resource, and an error in serving one client does not stop the
+// process or the service.
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

@@ -75,7 +75,8 @@ test('swarms in objects', async (t) => {
     { ip: '192.0.2.1', port: 1 },
     { ip: '2001:db8::1', port: 1 }
   ]
-  // Swarm 0 has both IP versions, 1 has lost its IPv4 peer, 2 is in both stores, 3 only in the table, and 4 is split.
+  // Swarm 0 has both IP versions, 1 has lost its IPv4 peer, 2 is in both stores, 3 only in the
+  // table, and 4 is split.
   for (const at of [0, 1, 2]) await keeper.announce(hashes[at]!, four, { seed: true })
   for (const at of [0, 1]) await keeper.announce(hashes[at]!, six, {})
   await keeper.announce(hashes[1]!, four, { event: 'stopped' })

@@ -1,4 +1,5 @@
-// The policy in a simulated network: changes on both sides of a partition, and a gateway that starts where no copy can be reached.
+// The policy in a simulated network: changes on both sides of a partition, and a gateway that
+// starts where no copy can be reached.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createTestNetwork, type TestNetwork } from '@halley/testing'

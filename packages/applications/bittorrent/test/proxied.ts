@@ -1,4 +1,5 @@
-// A gateway of one node behind a trusted proxy, so that its clients can have any address without a packet leaving loopback.
+// A gateway of one node behind a trusted proxy, so that its clients can have any address without a
+// packet leaving loopback.
 import '../../../../test/support/warm-sandbox.ts'
 import type { TestContext } from 'node:test'
 import { COMPACT_BYTES, decode, type Family, readCompact, showEndpoint } from '@halley/mainline'

@@ -1,4 +1,5 @@
-// A gateway that starts without a quorum applies the policy in its data folder, but never a part of it.
+// A gateway that starts without a quorum applies the policy in its data folder, but never a part of
+// it.
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'

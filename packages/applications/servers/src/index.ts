@@ -1,5 +1,5 @@
-// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They use their node
-// only through the public API.
+// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They
+//   use their node only through the public API.
 import type { Application } from './common/serving.ts'
 
 export { type Application, helpOf, listen } from './common/serving.ts'

@@ -1,4 +1,5 @@
-// The applications behind a proxy that ends TLS, and with their own certificates: their links, and what they take the client to be.
+// The applications behind a proxy that ends TLS, and with their own certificates: their links, and
+// what they take the client to be.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

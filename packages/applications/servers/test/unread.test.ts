@@ -1,4 +1,5 @@
-// A client that has stopped reading costs an application bounded memory, and one that reads on gets everything.
+// A client that has stopped reading costs an application bounded memory, and one that reads on gets
+// everything.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

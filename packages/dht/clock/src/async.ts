@@ -1,7 +1,9 @@
-// Control flow for asynchronous work: retries, bounded parallel loops, and waits that a signal can end. Web pages load this file too.
+// Control flow for asynchronous work: retries, bounded parallel loops, and waits that a signal can
+// end. Web pages load this file too.
 //
-// Nothing here sets a timer. The caller passes its own `sleep`, because a node of the test network runs on simulated time. The formula for the
-// pauses is `backoffMs` in packages/dht/model/src/retries.ts, where the synchronous cores can use it too.
+// Nothing here sets a timer. The caller passes its own `sleep`, because a node of the test network
+// runs on simulated time. The formula for the pauses is `backoffMs` in
+// packages/dht/model/src/retries.ts, where the synchronous cores can use it too.
 
 export interface RetryPolicy {
   /**
@@ -37,7 +39,8 @@ export interface EachOptions {
    * What happens between the first failure and the loop's rejection with that error:
    * - `drain` (default): no further call begins, and the loop waits for those in flight.
    * - `abandon`: no further call begins, and the loop rejects at once.
-   * - `continue`: only the worker that failed stops, and the loop waits while the others take the remaining items.
+   * - `continue`: only the worker that failed stops, and the loop waits while the others take the
+   *   remaining items.
    */
   readonly onFailure?: 'drain' | 'abandon' | 'continue'
 }

@@ -1,8 +1,10 @@
-// The machine's two clocks, and a shared interval timer. All other code takes the time from here, which test/architecture checks.
+// The machine's two clocks, and a shared interval timer. All other code takes the time from here,
+// which test/architecture checks.
 //
-//   wallMs     a point in time, such as a timestamp, the end of a lifetime, or the next timer of an object. This clock jumps when somebody
-//              sets it, and after the machine has slept.
-//   steadyMs   for intervals, such as timeouts, retries, pauses and rates. This clock never jumps and never runs backwards.
+//   wallMs     a point in time, such as a timestamp, the end of a lifetime, or the next timer of an
+//              object. This clock jumps when somebody sets it, and after the machine has slept.
+//   steadyMs   for intervals, such as timeouts, retries, pauses and rates. This clock never jumps
+//              and never runs backwards.
 
 // `performance` and `timeOrigin` are getters, and a request reads the clock a dozen times.
 const PERFORMANCE = performance
@@ -13,7 +15,10 @@ export function wallMs(): number {
   return Date.now()
 }
 
-/** The time of the monotonic clock, in milliseconds. Only the difference between two readings in one process has a meaning. */
+/**
+ * The time of the monotonic clock, in milliseconds. Only the difference between two readings in one
+ * process has a meaning.
+ */
 export function steadyMs(): number {
   return ORIGIN_MS + PERFORMANCE.now()
 }
@@ -30,13 +35,19 @@ export function processMicros(): number {
   return user + system
 }
 
-/** Milliseconds for which this thread's event loop has not been idle. Unlike CPU time, this includes waiting for a core. */
+/**
+ * Milliseconds for which this thread's event loop has not been idle. Unlike CPU time, this includes
+ * waiting for a core.
+ */
 export function activeMs(): number {
   // Browsers load this file too, so it can import nothing from Node.
   return process.getBuiltinModule('node:perf_hooks').performance.eventLoopUtilization().active
 }
 
-/** Wraps a timer's work or a listener, so that its error or rejection is printed, and does not end the program that hosts the node. */
+/**
+ * Wraps a timer's work or a listener, so that its error or rejection is printed, and does not end
+ * the program that hosts the node.
+ */
 export function guarded<Args extends unknown[]>(
   act: (...args: Args) => unknown
 ): (...args: Args) => void {
@@ -53,8 +64,9 @@ export function guarded<Args extends unknown[]>(
 }
 
 /**
- * Calls `act` every `ms` milliseconds, without keeping the process alive. All such timers of a process are aligned, because waking an idle
- * node costs more than the work that it then does. `act` is `guarded`.
+ * Calls `act` every `ms` milliseconds, without keeping the process alive. All such timers of a
+ * process are aligned, because waking an idle node costs more than the work that it then does.
+ * `act` is `guarded`.
  *
  * @returns a function that stops the timer
  */
@@ -71,7 +83,10 @@ export function every(ms: number, act: () => void): () => void {
   return () => clearTimeout(timer)
 }
 
-/** Like `every`, but `act` is called only at the end of an interval in which `request` was called. No timer runs otherwise. */
+/**
+ * Like `every`, but `act` is called only at the end of an interval in which `request` was called.
+ * No timer runs otherwise.
+ */
 export function onDemand(ms: number, act: () => void): { request(): void; stop(): void } {
   let timer: NodeJS.Timeout | undefined
   let isStopped = false
@@ -91,7 +106,8 @@ export function onDemand(ms: number, act: () => void): { request(): void; stop()
 }
 
 /**
- * Milliseconds until the next multiple of `ms`. Timers may fire a little early, so a multiple that is very near counts as already served.
+ * Milliseconds until the next multiple of `ms`. Timers may fire a little early, so a multiple that
+ * is very near counts as already served.
  */
 export function untilNext(ms: number, now: number): number {
   const left = ms - (now % ms)

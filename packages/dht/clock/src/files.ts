@@ -1,5 +1,6 @@
 // @halley/clock/files: reads a file whole, up to a limit. A name may lead to a log, a device or an
-// endless pipe by mistake. It is an entry of its own, because browsers load the rest of the package.
+// endless pipe by mistake. It is an entry of its own, because browsers load the rest of the
+// package.
 import { constants } from 'node:buffer'
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -45,7 +46,10 @@ export function readWholeSync(path: string, maxBytes = FILE_BYTES): Buffer {
   }
 }
 
-/** What the parsed content of one file may take: a third of the heap, whose limit includes the young generation. */
+/**
+ * What the parsed content of one file may take: a third of the heap, whose limit includes the young
+ * generation.
+ */
 export const CONTENT_HEAP_BYTES = Math.floor(getHeapStatistics().heap_size_limit / 3)
 
 /** Follows the name of a file that needs more. */
@@ -55,7 +59,8 @@ export const NEEDS_HEAP =
 /**
  * The text of a file that is about to be parsed. By default, the limit is that of a string.
  * @param heapBytesOf estimates what parsing takes
- * @throws RangeError if the file is too large for the limit or the heap, or an error of the file system
+ * @throws RangeError if the file is too large for the limit or the heap, or an error of the file
+ *   system
  */
 export async function readForParsing(
   path: string,

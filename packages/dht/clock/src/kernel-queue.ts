@@ -1,7 +1,9 @@
-// Observes a queue in the kernel: the connections that this process has yet to accept, or the packets that it has yet to read.
+// Observes a queue in the kernel: the connections that this process has yet to accept, or the
+// packets that it has yet to read.
 //
-// In one round of the event loop, Node.js accepts one connection (libuv/libuv#3696) and reads at most 32 packets of a socket. It cannot tell how many
-// more wait, but a round with fewer shows that the queue is empty. So nothing has waited longer than the current run of full rounds.
+// In one round of the event loop, Node.js accepts one connection (libuv/libuv#3696) and reads at
+// most 32 packets of a socket. It cannot tell how many more wait, but a round with fewer shows that
+// the queue is empty. So nothing has waited longer than the current run of full rounds.
 import { steadyMs } from './clocks.ts'
 import type { LoadMeter } from './load.ts'
 
@@ -59,7 +61,10 @@ export class KernelQueue {
     server.on('connection', () => this.count(server))
   }
 
-  /** Counts a connection or a packet that the kernel has handed over. @param socket the one that has received it, if there are several */
+  /**
+   * Counts a connection or a packet that the kernel has handed over.
+   * @param socket the one that has received it, if there are several
+   */
   count(socket?: object): void {
     if (this.#runs.size === 0) setImmediate(this.#endRound)
     const run = this.#runs.get(socket) ?? {

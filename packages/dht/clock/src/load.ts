@@ -1,17 +1,25 @@
-// A node's one measure of its own load: how long work waits for its CPU. Admission, background work, hedging and the failure detector all use it
-// (docs/internals/replication.md).
+// A node's one measure of its own load: how long work waits for its CPU. Admission, background
+// work, hedging and the failure detector all use it (docs/internals/replication.md).
 //
-// The meter sets a timer, and sees how late it fires. A message that had arrived at that moment would have stayed unread for as long, whether the cause
-// is the node's own work, the program that hosts it, or another process. Queues that the timer overtakes report their waits themselves (`include`).
+// The meter sets a timer, and sees how late it fires. A message that had arrived at that moment
+// would have stayed unread for as long, whether the cause is the node's own work, the program that
+// hosts it, or another process. Queues that the timer overtakes report their waits themselves
+// (`include`).
 import { guarded, steadyMs, untilNext } from './clocks.ts'
 
-/** The time between samples. At rest they are rare and share the wake-ups of `every`, because waking an idle node costs more than a sample. */
+/**
+ * The time between samples. At rest they are rare and share the wake-ups of `every`, because waking
+ * an idle node costs more than a sample.
+ */
 const SAMPLE_MS = { working: 100, resting: 500 }
 
 /** The weight of the latest sample in the average. */
 const LATEST_WEIGHT = 0.3
 
-/** A later sample counts as this in the average, so that a long pause is forgotten about a second after its end. */
+/**
+ * A later sample counts as this in the average, so that a long pause is forgotten about a second
+ * after its end.
+ */
 const LONGEST_SAMPLE_MS = 1_000
 
 export class LoadMeter {
@@ -34,7 +42,10 @@ export class LoadMeter {
     this.#schedule()
   }
 
-  /** How long work that the event loop finds now may have waited for it. This shows a stall at once, even before the overdue timer has fired. */
+  /**
+   * How long work that the event loop finds now may have waited for it. This shows a stall at once,
+   * even before the overdue timer has fired.
+   */
   get unreadMs(): number {
     return Math.max(this.#lastSampleMs, steadyMs() - this.#dueAt)
   }
@@ -61,7 +72,10 @@ export class LoadMeter {
     this.#onRefusal()
   }
 
-  /** Adds a queue to the measure. Returns a function that removes it. @param waitMs how long the queue's oldest entry has waited */
+  /**
+   * Adds a queue to the measure. Returns a function that removes it.
+   * @param waitMs how long the queue's oldest entry has waited
+   */
   include(waitMs: () => number): () => void {
     this.#queues.add(waitMs)
     return () => this.#queues.delete(waitMs)
@@ -82,7 +96,10 @@ export class LoadMeter {
     if (this.#dueAt > steadyMs() + SAMPLE_MS.working) this.#schedule()
   }
 
-  /** Takes the sample now if it is overdue. After a stall, the timer of a timeout may fire before the meter's. */
+  /**
+   * Takes the sample now if it is overdue. After a stall, the timer of a timeout may fire before
+   * the meter's.
+   */
   catchUp(): void {
     if (steadyMs() > this.#dueAt) this.#sample()
   }
@@ -119,7 +136,10 @@ export interface Metered {
   readonly load: LoadMeter
 }
 
-/** Undefined for a node of the test network, which has no CPU of its own, and for a proxy that forwards only a node's methods. */
+/**
+ * Undefined for a node of the test network, which has no CPU of its own, and for a proxy that
+ * forwards only a node's methods.
+ */
 export function meterOf(node: object): LoadMeter | undefined {
   const { load } = node as Partial<Metered>
   return typeof load === 'object' ? load : undefined

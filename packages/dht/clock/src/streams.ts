@@ -1,7 +1,10 @@
-// @halley/clock/streams: reads a stream whole, up to a limit. It imports nothing of Node, because the
-// console's simulated network uses it in a browser.
+// @halley/clock/streams: reads a stream whole, up to a limit. It imports nothing of Node, because
+//   the console's simulated network uses it in a browser.
 
-/** All bytes of a source. @throws what `tooLarge` returns, as soon as there are more than `maxBytes` */
+/**
+ * All bytes of a source.
+ * @throws what `tooLarge` returns, as soon as there are more than `maxBytes`
+ */
 export async function readAtMost(
   source: AsyncIterable<Uint8Array>,
   maxBytes: number,

@@ -7,7 +7,8 @@ import { LoadMeter } from '../src/load.ts'
 function stalled(t: TestContext, ms: number) {
   let now = 0
   t.mock.method(performance, 'now', () => now)
-  // A resting meter samples at each half second, which must not come before the first working sample.
+  // A resting meter samples at each half second, which must not come before the first working
+  // sample.
   now = 1_010 - (steadyMs() % 500)
   const meter = new LoadMeter()
   t.after(() => meter.stop())

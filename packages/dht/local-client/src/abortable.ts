@@ -1,5 +1,6 @@
-// Makes an async generator cancellable while it waits. A watch is a generator that waits for the next change, and a plain generator handles
-// `return` (as from `break`) only after that wait. This wrapper aborts the wait first.
+// Makes an async generator cancellable while it waits. A watch is a generator that waits for the
+// next change, and a plain generator handles `return` (as from `break`) only after that wait. This
+// wrapper aborts the wait first.
 
 /** @param generate must end soon after its signal is aborted */
 export function abortable<T>(

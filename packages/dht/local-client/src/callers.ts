@@ -1,12 +1,16 @@
-// Builds the `Caller` of a request from its options: the node, address and user that handlers see. It serves requests to objects (client.ts) and
-// query functions (packages/ordered/classes/src/queries).
+// Builds the `Caller` of a request from its options: the node, address and user that handlers see.
+// It serves requests to objects (client.ts) and query functions
+// (packages/ordered/classes/src/queries).
 
 import { type Caller, type Login, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
 import { checked, HalleyError, invalidRequest } from './errors.ts'
 import type { WatchOptions } from './options.ts'
 import { verifiedId } from './users.ts'
 
-/** The caller, without the user of a JWT, which is verified asynchronously. A request that leaves this node also needs the proof of its `user`. */
+/**
+ * The caller, without the user of a JWT, which is verified asynchronously. A request that leaves
+ * this node also needs the proof of its `user`.
+ */
 export function callerOf(
   id: string,
   { address, user, proof, jwt, actAs }: WatchOptions

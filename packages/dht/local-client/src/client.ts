@@ -1,5 +1,6 @@
-// Implements call, get, put, delete, watch and the other requests of the library (packages/interfaces/library/src/api/api.ts). It validates and
-// encodes each request, hands it to the local node, and decodes the response into a result or a HalleyError.
+// Implements call, get, put, delete, watch and the other requests of the library
+// (packages/interfaces/library/src/api/api.ts). It validates and encodes each request, hands it to
+// the local node, and decodes the response into a result or a HalleyError.
 
 import { randomBytes } from 'node:crypto'
 import {
@@ -116,7 +117,8 @@ export interface Asked {
    * @param waitMs how long a caller with a capability waits for a later reply
    * @param name the request's name in logs
    * @param signal aborts when the caller stops waiting
-   * @param onWaiting called when the object has taken the request, and the wait for its reply begins
+   * @param onWaiting called when the object has taken the request, and the wait for its reply
+   *   begins
    */
   request(
     request: ClientRequest,
@@ -127,7 +129,8 @@ export interface Asked {
     onWaiting?: () => void
   ): Promise<ClientResponse>
   /**
-   * Waits for a state of an object that a watcher has not seen. If absent, objects cannot be watched here.
+   * Waits for a state of an object that a watcher has not seen. If absent, objects cannot be
+   * watched here.
    *
    * @param seen the previous result of this function. Without it, the current state is returned
    * @returns undefined if the node stops, or if the signal aborts
@@ -135,7 +138,10 @@ export interface Asked {
   next?(request: GetRequest, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
   /** The node's time in milliseconds since the epoch. */
   now(): Millis
-  /** The names of the cluster, for which owners and users sign. Default: none, so that a proof is valid in any cluster. */
+  /**
+   * The names of the cluster, for which owners and users sign. Default: none, so that a proof is
+   * valid in any cluster.
+   */
   audience?(): readonly string[]
 }
 
@@ -147,7 +153,10 @@ export interface SignIn {
   follow(jwt: string, signal: AbortSignal): Promise<void>
 }
 
-/** A state that a watch yields. If a method is watched, `reads` names the other instances that the method has read. */
+/**
+ * A state that a watch yields. If a method is watched, `reads` names the other instances that the
+ * method has read.
+ */
 export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
 
 /** @param isDeployed the coordinator reports that the object has no budget. */
@@ -156,12 +165,15 @@ type LimitsOf = (key: Key, isDeployed?: boolean) => ObjectLimits | undefined
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
 /**
- * The reads of instances that the node makes on behalf of other code (dht/model/src/reads.ts). They are not methods of `Client`, because that
- * class is exported to programs.
+ * The reads of instances that the node makes on behalf of other code (dht/model/src/reads.ts). They
+ * are not methods of `Client`, because that class is exported to programs.
  */
 interface InstanceReads {
   read(request: GetRequest, object: string): Promise<ClientResponse>
-  /** Yields the response to a read, and again after each change of the instance. @param reader its address serves only to charge for the watch */
+  /**
+   * Yields the response to a read, and again after each change of the instance.
+   * @param reader its address serves only to charge for the watch
+   */
   follow(
     request: GetRequest,
     reader: Pick<Caller, 'object' | 'address'>,
@@ -169,7 +181,10 @@ interface InstanceReads {
   ): AsyncGenerator<ClientResponse, void, void>
 }
 
-/** Gives the internal reads of a client. The static block of `Client` assigns this function and the next two, because they use private fields. */
+/**
+ * Gives the internal reads of a client. The static block of `Client` assigns this function and the
+ * next two, because they use private fields.
+ */
 export let readsThrough: (client: Client) => InstanceReads
 
 /** Counts a call that has failed before it reached `Client.call`. */
@@ -194,7 +209,8 @@ export class Client {
 
   /**
    * @param quorum N, R and W for puts that name only some of them
-   * @param inSpace maps a key into this client's key space: always-writable (the default) or ordered
+   * @param inSpace maps a key into this client's key space: always-writable (the default) or
+   *   ordered
    * @param limitsOf the limits that `inspect` shows for deployed code
    * @param checkHold throws while an undo holds the class of the key
    */
@@ -220,7 +236,10 @@ export class Client {
     this.#counters = counters
   }
 
-  /** @param ownerProof for a write of the catalog of classes, or of the releases. It is not among the options, so that only @halley/classes can pass it */
+  /**
+   * @param ownerProof for a write of the catalog of classes, or of the releases. It is not among
+   *   the options, so that only @halley/classes can pass it
+   */
   async put(key: string, options: PutOptions, ownerProof?: string): Promise<WriteResult> {
     this.#counters.add('puts')
     checkOptions('put', options)
@@ -236,8 +255,9 @@ export class Client {
       const { ttl, ...others } = options
       const put = this.#putRequest(key, { ...(ttl === 'keep' ? others : options), value })
       const set = {
-        // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. Such a put
-        // always has conditions, even empty ones, because its stored digest covers `over` only with them.
+        // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy.
+        // Such a put always has conditions, even empty ones, because its stored digest covers
+        // `over` only with them.
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
@@ -304,7 +324,10 @@ export class Client {
     }
   }
 
-  /** Calls a method of an instance. The caller has already looked up its class (packages/ordered/classes/src/calls/calls.ts). */
+  /**
+   * Calls a method of an instance. The caller has already looked up its class
+   * (packages/ordered/classes/src/calls/calls.ts).
+   */
   async call(
     key: string,
     { payload, instance, connection, onReads }: MethodCall,
@@ -327,7 +350,10 @@ export class Client {
     return resultOf(response, isOrdered(request.key), decoderOf(options))
   }
 
-  /** @param instance makes the get upgrade or remove an instance of a class. It is not among the options, so that only @halley/classes can pass it */
+  /**
+   * @param instance makes the get upgrade or remove an instance of a class. It is not among the
+   *   options, so that only @halley/classes can pass it
+   */
   async get(
     key: string,
     { payload, wait, pin, ownedBy, ownCopy, ...options }: GetOptions = {},
@@ -383,7 +409,10 @@ export class Client {
     )
   }
 
-  /** The changes for a user who has signed in. They end with an error as soon as the JWT is no longer valid. */
+  /**
+   * The changes for a user who has signed in. They end with an error as soon as the JWT is no
+   * longer valid.
+   */
   async *#changesWhileValid(
     request: GetRequest,
     caller: Caller,
@@ -504,7 +533,11 @@ export class Client {
     return { ...result, found: result.versions.length > 0 }
   }
 
-  /** Stores versions from an export. @param staged the token of the object's rows, if they were uploaded beforehand (the library's backup/rows.ts) */
+  /**
+   * Stores versions from an export.
+   * @param staged the token of the object's rows, if they were uploaded beforehand (the library's
+   *   backup/rows.ts)
+   */
   async restore(
     key: string,
     versions: readonly ExportedVersion[],
@@ -593,7 +626,8 @@ export class Client {
     options: SendOptions = {},
     waitMs?: number
   ): Promise<Success> {
-    // While a class is being undone, its instances are on hold. Calls have waited for that already, but a put or a get by key may change one too.
+    // While a class is being undone, its instances are on hold. Calls have waited for that already,
+    // but a put or a get by key may change one too.
     const isPut = request.op === 'put' && request.restored === undefined
     if (isPut || (request.op === 'get' && !request.instance && mayTakeEffect(request)))
       this.#checkHold?.(request.key)
@@ -649,13 +683,15 @@ export class Client {
     { after, idempotencyKey }: SendOptions,
     { failure }: FailedResponse
   ): HalleyError {
-    // A failed read of Halley's own objects, such as the catalog of classes, is not a client's failure: it serves many requests at once, or none.
+    // A failed read of Halley's own objects, such as the catalog of classes, is not a client's
+    // failure: it serves many requests at once, or none.
     const isOwnRead = isOwnKey(request.key) && (request.op === 'get' || request.op === 'inspect')
     if (!isOwnRead) this.#counters.add('failures')
     if (request.op === 'call' && !isOutOfTurn(failure, after))
       this.#counters.add('failedMethodCalls')
-    // Clients retry a TIMEOUT unless it has an `outcome`. That is safe with an idempotency key, or for a harmless get. Any other change of an
-    // ordered object is therefore marked with an unknown outcome.
+    // Clients retry a TIMEOUT unless it has an `outcome`. That is safe with an idempotency key, or
+    // for a harmless get. Any other change of an ordered object is therefore marked with an unknown
+    // outcome.
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (
       failure.code === 'TIMEOUT' &&
@@ -673,7 +709,10 @@ function errorFor(request: ClientRequest, failure: Failure): HalleyError {
   return 'instance' in request ? errorOf(failure) : handlerError(errorOf(failure))
 }
 
-/** A watch signs again when its proof has expired. If that happens within this time, a clock is wrong, and the watch reports the error. */
+/**
+ * A watch signs again when its proof has expired. If that happens within this time, a clock is
+ * wrong, and the watch reports the error.
+ */
 const FRESH_PROOF_MS = 60_000
 
 const ABSENT = { found: false, usage: NO_USAGE }
@@ -713,7 +752,8 @@ function checkedId(id: string): string {
 function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): void {
   if (isOrdered(key))
     throw invalidRequest('an ordered object is never read stale: its get has no "ownCopy"')
-  // The object could not record such a get. So one that counts wrong passwords would let a client guess without limit.
+  // The object could not record such a get. So one that counts wrong passwords would let a client
+  // guess without limit.
   if (payload !== undefined || wait !== undefined)
     throw invalidRequest(
       'a get with "ownCopy" takes neither "payload" nor "wait", because the object could not record them'
@@ -774,7 +814,10 @@ function pinOf(pin: string | undefined): { pin?: string } {
   return pin === undefined ? {} : { pin: parsePin(pin) }
 }
 
-/** A proof says which numbers are unnamed, and a node of the previous release refuses a signed request with a field that it does not know. */
+/**
+ * A proof says which numbers are unnamed, and a node of the previous release refuses a signed
+ * request with a field that it does not know.
+ */
 function withoutUnnamed(request: ClientRequest): ClientRequest {
   if (request.op !== 'put' || request.unnamed === undefined) return request
   const { unnamed: _, ...others } = request

@@ -1,4 +1,5 @@
-// The counters of the driver and its adapters, which do a node's I/O. The state machines (cores) have counters of their own.
+// The counters of the driver and its adapters, which do a node's I/O. The state machines (cores)
+// have counters of their own.
 
 import { Counts } from '@halley/model'
 import { Timings } from './timings.ts'

@@ -1,4 +1,5 @@
-// Lets the gateway hand its usual requests straight to the node's driver. They have no options to check, so they need little of client.ts.
+// Lets the gateway hand its usual requests straight to the node's driver. They have no options to
+// check, so they need little of client.ts.
 import type { GetRequest, PutRequest } from '@halley/model'
 import type { PutOptions } from './options.ts'
 import type { Success } from './results.ts'
@@ -15,7 +16,10 @@ export type Sender = Pick<
   | 'signal'
 >
 
-/** Counts the request, and resolves with the driver's response. @throws HalleyError as `Client` does for the same request */
+/**
+ * Counts the request, and resolves with the driver's response.
+ * @throws HalleyError as `Client` does for the same request
+ */
 export type SendDirectly = (request: GetRequest | PutRequest, sender: Sender) => Promise<Success>
 
 /** The methods that `SendDirectly` stands in for. */
@@ -31,7 +35,10 @@ export function offerDirectly(node: Bypassed, send: SendDirectly): void {
   offered.set(node, { get: node.get, put: node.put, set: node.set, send })
 }
 
-/** Undefined unless the node is one of `createNode`, and the program has not replaced any of those methods, as it may to log or guard requests. */
+/**
+ * Undefined unless the node is one of `createNode`, and the program has not replaced any of those
+ * methods, as it may to log or guard requests.
+ */
 export function directlyTo(node: Bypassed): SendDirectly | undefined {
   const offer = offered.get(node)
   const isIntact = offer?.get === node.get && offer?.put === node.put && offer?.set === node.set

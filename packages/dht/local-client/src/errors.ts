@@ -1,7 +1,11 @@
-// The library's error class, `HalleyError`, with the library's own error codes and the conversion of other packages' errors.
+// The library's error class, `HalleyError`, with the library's own error codes and the conversion
+// of other packages' errors.
 import { type ClientResponse, CodedError, type Failure } from '@halley/model'
 
-/** Codes that the library adds to those of the packages below. docs/reference/errors.md is generated from this table. */
+/**
+ * Codes that the library adds to those of the packages below. docs/reference/errors.md is generated
+ * from this table.
+ */
 export const LIBRARY_ERRORS = {
   FOLDER_UNUSABLE: {
     means: 'the data folder cannot be created',
@@ -172,7 +176,10 @@ export class HalleyError extends CodedError {
   override name = 'HalleyError'
 }
 
-/** The response to a request that is in flight when the node stops. Other nodes, or the disk, may have its change. */
+/**
+ * The response to a request that is in flight when the node stops. Other nodes, or the disk, may
+ * have its change.
+ */
 export const STOPPED_MIDWAY: ClientResponse = {
   ok: false,
   failure: {
@@ -197,11 +204,14 @@ export function errorOf({ code, message, details }: Failure): HalleyError {
 }
 
 /**
- * The errors of the lower packages, by name. Importing their classes would load the network and storage code wherever errors are handled.
+ * The errors of the lower packages, by name. Importing their classes would load the network and
+ * storage code wherever errors are handled.
  */
 const OWN_ERROR_NAMES: ReadonlySet<string> = new Set(['ModelError', 'NetworkError', 'StorageError'])
 
-/** Converts one of our errors to a HalleyError. Anything else is a bug, and is returned unchanged. */
+/**
+ * Converts one of our errors to a HalleyError. Anything else is a bug, and is returned unchanged.
+ */
 export function publicError(error: unknown): unknown {
   if (!(error instanceof CodedError) || !OWN_ERROR_NAMES.has(error.name)) return error
   return new HalleyError(error.code, error.message, error.details, error)
@@ -234,7 +244,9 @@ export async function unlessFails<T>(code: string, request: T): Promise<Awaited<
   }
 }
 
-/** The result of a write with `ifAbsent` or `ifMatch`, or undefined if its condition did not hold. */
+/**
+ * The result of a write with `ifAbsent` or `ifMatch`, or undefined if its condition did not hold.
+ */
 export function unlessUnmet<T>(write: Promise<T>): Promise<T | undefined> {
   return unlessFails('PRECONDITION_FAILED', write)
 }

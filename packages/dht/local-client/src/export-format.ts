@@ -1,6 +1,6 @@
-// The export format of objects, with the conversions in both directions and the paging of an export over many nodes. An exported object has
-// everything that belongs to it, but not the metadata of its copies. Its versions are plain values, so that other programs can read and write
-// them.
+// The export format of objects, with the conversions in both directions and the paging of an export
+// over many nodes. An exported object has everything that belongs to it, but not the metadata of
+// its copies. Its versions are plain values, so that other programs can read and write them.
 import {
   type Actor,
   besidesValue,
@@ -47,7 +47,10 @@ export interface ExportedVersion {
   readonly value: Value
   /** The source of the object's code. Absent for a plain value. */
   readonly code?: string
-  /** The names of the handlers in `code`, and the marks in parentheses that every release of Halley imports. */
+  /**
+   * The names of the handlers in `code`, and the marks in parentheses that every release of Halley
+   * imports.
+   */
   readonly handlers?: readonly string[]
   /** An operator's signature of the code, if it has one. */
   readonly signature?: string
@@ -71,7 +74,10 @@ export interface ExportedVersion {
 export interface ExportedRows {
   /** The rows of this entry. */
   readonly rows?: readonly ExportedRow[] | undefined
-  /** If the rows take several entries: the id that these have in common. The last one has the versions. */
+  /**
+   * If the rows take several entries: the id that these have in common. The last one has the
+   * versions.
+   */
   readonly series?: string | undefined
   /** The number of this entry within its series. */
   readonly part?: number | undefined
@@ -86,9 +92,15 @@ export interface ExportedObject extends ExportedRows {
   readonly versions: readonly ExportedVersion[]
 }
 
-/** A message or a webhook that waits, or is kept because it has failed. It is JSON: values are written as in the HTTP API. */
+/**
+ * A message or a webhook that waits, or is kept because it has failed. It is JSON: values are
+ * written as in the HTTP API.
+ */
 export interface ExportedSend {
-  /** The id of the send. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
+  /**
+   * The id of the send. For a webhook, this is the Idempotency-Key. With a `failure`, it follows
+   * `failed:`.
+   */
   readonly send: string
   /** `message`: to another object. `webhook`: to a destination. `request`: a workflow's `fetch`. */
   readonly kind: Send['kind']
@@ -123,7 +135,9 @@ export interface ExportedSend {
   }
   /** The sender has been told that it failed, and is not told so again. */
   readonly hasFailedBefore?: true
-  /** Present if it has failed for good. An import keeps it for an operator, and does not send it. */
+  /**
+   * Present if it has failed for good. An import keeps it for an operator, and does not send it.
+   */
   readonly failure?: SendError & {
     /** When the send was given up, in milliseconds since 1970. */
     readonly at: number
@@ -147,7 +161,10 @@ export interface ExportPage {
   readonly next?: string
 }
 
-/** The object as JSON, as `halley export` writes it in a line. Only one value at a time is on the heap. */
+/**
+ * The object as JSON, as `halley export` writes it in a line. Only one value at a time is on the
+ * heap.
+ */
 export function exportLine({ versions, rows, ...name }: ExportedObject): Buffer {
   const [only] = versions
   if (versions.length === 1 && only !== undefined && rows === undefined) {
@@ -174,15 +191,19 @@ function jsonOf(holder: WithValue): string {
 
 // ── pages ──
 
-/** The number of nodes that one lookup finds: Kademlia's k. A node that knows fewer has no full bucket, and so knows all nodes. */
+/**
+ * The number of nodes that one lookup finds: Kademlia's k. A node that knows fewer has no full
+ * bucket, and so knows all nodes.
+ */
 const NEAREST = 20
 
 /** Lookups in flight. */
 const LOOKUPS = 8
 
 /**
- * In a large network a node knows only some of the others, and an export would lack the objects of the rest. This looks up keys all over the
- * key space, until as many lookups as there are known nodes have found no new one.
+ * In a large network a node knows only some of the others, and an export would lack the objects of
+ * the rest. This looks up keys all over the key space, until as many lookups as there are known
+ * nodes have found no new one.
  */
 export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
   let known = network.peers().length
@@ -198,7 +219,10 @@ export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest
 
 /** The cursor: what a page has to know about the earlier pages. */
 interface Cursor {
-  /** Nodes index their objects by N, the number of copies. These are the values of N for which objects remain. */
+  /**
+   * Nodes index their objects by N, the number of copies. These are the values of N for which
+   * objects remain.
+   */
   readonly ns: readonly number[]
   readonly after: Key
   /** Nodes that did not answer before: they are not waited for again. */
@@ -219,7 +243,8 @@ export function pageQuery(next: string | undefined, peers: readonly NodeId[]): C
   const { ns, after, silent, answered = 0 } = decodeCursor(next, isCursor)
   const nodes = peers.filter((peer) => !silent.includes(peer))
   if (nodes.length >= answered) return { nodes, ns, after }
-  // This happens after a restart, for example. The objects of the other nodes would silently be missing.
+  // This happens after a restart, for example. The objects of the other nodes would silently be
+  // missing.
   throw new HalleyError(
     'NO_REPLICA',
     `this node knows ${nodes.length} of the ${answered} other nodes that the export was reading`
@@ -264,7 +289,10 @@ export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedO
   return versions.length === 0 ? undefined : { key, versions }
 }
 
-/** The lineage and the history name dots, which mean nothing where the version is imported. Nor does the failure of a timer. Incarnations are secret. */
+/**
+ * The lineage and the history name dots, which mean nothing where the version is imported. Nor does
+ * the failure of a timer. Incarnations are secret.
+ */
 function versionOf(
   {
     lineage,
@@ -296,7 +324,8 @@ const ACTOR: Actor = '0000000000000001'
 
 /**
  * The versions as a record, without those that have expired.
- * @param staged the token under which the object's rows were uploaded beforehand (the library's backup/rows.ts). It travels in the field `born`.
+ * @param staged the token under which the object's rows were uploaded beforehand (the library's
+ *   backup/rows.ts). It travels in the field `born`.
  * @throws HalleyError or ModelError if a part of them is wrong
  */
 export function recordOf(

@@ -1,5 +1,6 @@
-// Refuses the options that a method does not have. An untyped program may misspell a condition such as
-// `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run unrestricted.
+// Refuses the options that a method does not have. An untyped program may misspell a condition such
+// as `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run
+// unrestricted.
 import { type OptionNames, unknownOption, warnOnce } from '@halley/model/spelling'
 import { invalidRequest } from './errors.ts'
 import type {
@@ -65,7 +66,8 @@ export function refuseUnknown(owner: string, options: object, known: object): vo
 }
 
 /**
- * Prints warnings about the code of a put. A remote client, which has an address, gets them in the response.
+ * Prints warnings about the code of a put. A remote client, which has an address, gets them in the
+ * response.
  */
 export function warnAuthor({ address }: PutOptions, warnings: readonly string[]): void {
   if (address === undefined) warn(warnings)

@@ -1,5 +1,6 @@
-// @halley/local-client: how a program asks a node's cores for an object, and what it gets back: results, errors, logs and counters. The library and
-// the classes both build on it. Start reading at client.ts.
+// @halley/local-client: how a program asks a node's cores for an object, and what it gets back:
+//   results, errors, logs and counters. The library and the classes both build on it. Start reading
+//   at client.ts.
 export { abortable } from './abortable.ts'
 export { callerOf, NO_PROVIDER } from './callers.ts'
 export { namedFailure } from './calls/method-names.ts'

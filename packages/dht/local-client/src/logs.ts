@@ -1,12 +1,14 @@
-// Logs of handlers that ran at this node: the lines of `comet.log`, and the reasons of failures. They are kept in memory. An object may log
-// private data, so other nodes can read only the logs of classes, and only if they may export (packages/ordered/classes/src/activity).
+// Logs of handlers that ran at this node: the lines of `comet.log`, and the reasons of failures.
+// They are kept in memory. An object may log private data, so other nodes can read only the logs of
+// classes, and only if they may export (packages/ordered/classes/src/activity).
 //
 //   const logs = new Logs(now)
 //   logs.heard('greeting', 'get', outcome)
 //   logs.read('greeting')
 //
-// Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
-// have too many, the object that logged least recently loses its lines.
+// Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones
+// are dropped. If all objects together have too many, the object that logged least recently loses
+// its lines.
 import { bareKey, type Failure, LruMap, orderedKey, WARNING_PREFIX } from '@halley/model'
 import type { Invocation, ObjectsEffect } from '@halley/objects'
 import type { Outcome, StoredOutcome } from '@halley/sandbox'
@@ -16,7 +18,10 @@ import type { Logged, LogLine } from './options.ts'
 /** Lines of one object, at most. */
 const LINES = 256
 
-/** Characters of all lines of one object, with their overhead. A line has at most 2,048, so there is room for 100 of the longest. */
+/**
+ * Characters of all lines of one object, with their overhead. A line has at most 2,048, so there is
+ * room for 100 of the longest.
+ */
 const CHARACTERS = 262_144
 
 /** Characters of the lines of all objects together: at most 16 MiB of memory and 16,384 lines. */
@@ -28,7 +33,10 @@ const LINE_OVERHEAD = 512
 /** Classes for which the node remembers that it has dropped lines. */
 const CLASSES = 256
 
-/** Each warning is logged at most once in this time. Otherwise a method that is called constantly would fill the log with it. */
+/**
+ * Each warning is logged at most once in this time. Otherwise a method that is called constantly
+ * would fill the log with it.
+ */
 const WARNING_MS = 600_000
 
 /** Warnings for which the node remembers when it has logged them. */
@@ -53,7 +61,10 @@ export class Logs {
   readonly #onLine: Listener | undefined
   /** The object that logged least recently comes first. */
   readonly #byKey = new Map<string, ObjectLog>()
-  /** The number of the last dropped line of each class. The map's keys are `CLASS/`: an object's key up to its first slash. */
+  /**
+   * The number of the last dropped line of each class. The map's keys are `CLASS/`: an object's key
+   * up to its first slash.
+   */
   readonly #lostUpTo = new LruMap<string, number>(CLASSES)
   readonly #warnedAt = new LruMap<string, number>(WARNINGS)
   /** Called for each failure. `source` is the method, or else the kind of event. */
@@ -67,7 +78,10 @@ export class Logs {
     this.#onLine = onLine
   }
 
-  /** Adds the lines of a handler that has ended, and the reason if it has failed. @param invocation tells which method it was */
+  /**
+   * Adds the lines of a handler that has ended, and the reason if it has failed.
+   * @param invocation tells which method it was
+   */
   heard(
     key: string,
     event: Invocation['event'],
@@ -91,7 +105,10 @@ export class Logs {
       )
   }
 
-  /** Adds the reason why a handler's outcome was refused, or why the object is stuck. The latter is no failure of a handler. */
+  /**
+   * Adds the reason why a handler's outcome was refused, or why the object is stuck. The latter is
+   * no failure of a handler.
+   */
   rejected({ key, event, failure, invocation }: Rejected): void {
     if (event === 'stuck') this.#add(key, { event, text: `${failure.code}: ${failure.message}` })
     else this.#addFailure(key, sourceOf(event, invocation), failure, invocation)
@@ -120,7 +137,10 @@ export class Logs {
     return { lines: lines.sort((a, b) => a.seq - b.seq), lost }
   }
 
-  /** Warnings count as the same if they give the same advice for one method, in any instance of a class. */
+  /**
+   * Warnings count as the same if they give the same advice for one method, in any instance of a
+   * class.
+   */
   #isRepeatedWarning(key: string, { event, method = event }: Source, text: string): boolean {
     if (!text.startsWith(WARNING_PREFIX)) return false
     const kind = `${key.split('/', 1)} ${method} ${text.slice(text.lastIndexOf(';') + 1)}`
@@ -189,8 +209,9 @@ function sourceOf(event: string, invocation: Invocation | undefined): Source {
 }
 
 /**
- * Whether the failure only says that a workflow's run does not exist. That is not logged, because a page may follow a run before it has started.
- * A message to such a run is lost, though, so its failure is logged.
+ * Whether the failure only says that a workflow's run does not exist. That is not logged, because a
+ * page may follow a run before it has started. A message to such a run is lost, though, so its
+ * failure is logged.
  */
 function isUnknownRun({ event }: Source, failure: Failure): boolean {
   const { thrown, line } = { ...failure, ...failure.details } as Record<string, unknown>

@@ -1,11 +1,12 @@
-// Signatures of operators. An operator signs the source of an object with an Ed25519 key. Nodes that know the public key let such objects
-// address other keys.
+// Signatures of operators. An operator signs the source of an object with an Ed25519 key. Nodes
+// that know the public key let such objects address other keys.
 //
-// A node may know several public keys, so that an operator can introduce a new key before the old one is revoked. A signature with a
-// revoked or unknown key does not count.
+// A node may know several public keys, so that an operator can introduce a new key before the old
+// one is revoked. A signature with a revoked or unknown key does not count.
 //
 //   signature     <public key>.<signature>, both base64url: 43 and 86 characters
-//   what is signed   "halley code 1\n" and the SHA-256 of the source in hex. So it holds for any state and any key.
+//   what is signed   "halley code 1\n" and the SHA-256 of the source in hex. So it holds for any
+//                    state and any key.
 import {
   createPrivateKey,
   createPublicKey,
@@ -48,7 +49,8 @@ export function signCode(source: string, privateKey: string): string {
  * Signs a text for objects that check it with `comet.verify(publicKey, text, signature)`.
  * @param privateKey as `createOperatorKey` made it
  * @returns 86 characters of base64url
- * @throws HalleyError OPERATOR_KEY_INVALID; REQUEST_INVALID for a text that would pass for signed code
+ * @throws HalleyError OPERATOR_KEY_INVALID; REQUEST_INVALID for a text that would pass for signed
+ *   code
  */
 export function signText(text: string, privateKey: string): string {
   if (text.startsWith(CODE))
@@ -71,7 +73,9 @@ export function publicKeyFor(privateKey: string): string {
   return textOf(createPublicKey(privateKeyOf(privateKey)))
 }
 
-/** Size of the cache of verified signatures. Every run of signed code needs its signature checked. */
+/**
+ * Size of the cache of verified signatures. Every run of signed code needs its signature checked.
+ */
 const CACHE_SIZE = 1_024
 
 export class Operators {

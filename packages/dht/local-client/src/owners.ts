@@ -1,5 +1,5 @@
-// Makes and reads the proofs of an owner's key. dht/model/src/record/ownership.ts has the format for single objects, and
-// ordered/classes/src/classes/owners.ts that for classes.
+// Makes and reads the proofs of an owner's key. dht/model/src/record/ownership.ts has the format
+// for single objects, and ordered/classes/src/classes/owners.ts that for classes.
 import { wallMs } from '@halley/clock'
 import {
   AUDIENCE_CHARACTERS,
@@ -48,7 +48,8 @@ type Intent = Pick<OwnerClaim, 'adopt' | 'handTo'>
 /**
  * Makes an `ownerProof`, which is valid for five minutes.
  * @param privateKey as `createOperatorKey` made it
- * @param request for a [single object](../build/objects/guarding.md#an-owner). Default: the proof is for classes and releases
+ * @param request for a [single object](../build/objects/guarding.md#an-owner). Default: the proof
+ *   is for classes and releases
  * @throws HalleyError OPERATOR_KEY_INVALID
  */
 export function proveOwner(
@@ -136,7 +137,10 @@ export function withClaim<Request extends ClaimableRequest>(
   )
 }
 
-/** The part of a request that demands an owner. @throws HalleyError or ModelError REQUEST_INVALID */
+/**
+ * The part of a request that demands an owner.
+ * @throws HalleyError or ModelError REQUEST_INVALID
+ */
 export function demandOf(key: string, ownedBy: string | undefined): { ownedBy?: string } {
   if (ownedBy === undefined) return {}
   if (isOwned(key))

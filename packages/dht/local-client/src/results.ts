@@ -29,7 +29,8 @@ export function encodedContext(
   return revision === undefined ? { context } : { context, revision }
 }
 
-// Nearly every request ends in one of the next two functions, so they assign properties one by one, which is cheaper than spreading.
+// Nearly every request ends in one of the next two functions, so they assign properties one by one,
+// which is cheaper than spreading.
 
 export function toGetResult(key: Key, response: Success, decode: ResultDecoder): GetResult {
   if (response.op !== 'get') throw wrongResponse(response)

@@ -1,7 +1,8 @@
-// Latency histograms for the parts of a request at this node: commits to the disk, answers of other nodes, runs of handlers. They tell
-// which part makes a node slow.
+// Latency histograms for the parts of a request at this node: commits to the disk, answers of other
+// nodes, runs of handlers. They tell which part makes a node slow.
 //
-// The Prometheus client library takes half a microsecond for each value, which is too much for parts that take a few microseconds. This code takes a tenth.
+// The Prometheus client library takes half a microsecond for each value, which is too much for
+// parts that take a few microseconds. This code takes a tenth.
 
 /** Upper bounds of the buckets, in seconds: from a cached get to the request timeout of a node. */
 export const TIMING_BOUNDS: readonly number[] = [

@@ -1,5 +1,5 @@
-// Signs requests as a user of `halley-dht/client`. The client signs with Web Crypto, which is asynchronous. A node signs at once with the
-// same key, so that its requests keep their order.
+// Signs requests as a user of `halley-dht/client`. The client signs with Web Crypto, which is
+// asynchronous. A node signs at once with the same key, so that its requests keep their order.
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto'
 import { type Attempt, type ClientRequest, type Millis, sha256 } from '@halley/model'
 import { proofOf } from '@halley/request-path'
@@ -57,7 +57,10 @@ function privateKeyOf(user: User): KeyObject {
   return key
 }
 
-/** Undefined unless the secret is the user's. It is the text of a key file, or the two halves of a JWK with a dot between them. */
+/**
+ * Undefined unless the secret is the user's. It is the text of a key file, or the two halves of a
+ * JWK with a dot between them.
+ */
 function readKey(user: User): KeyObject | undefined {
   try {
     const [, pkcs8] = /-----BEGIN PRIVATE KEY-----\s*(\S+)/.exec(user.secret) ?? []

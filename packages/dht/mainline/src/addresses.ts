@@ -1,7 +1,9 @@
-// Converts IP addresses between text, bytes and the compact form of BitTorrent (BEP 5, 7, 23 and 32). The compact form is the address and
-// the port in network byte order: 6 bytes for IPv4, 18 for IPv6.
+// Converts IP addresses between text, bytes and the compact form of BitTorrent (BEP 5, 7, 23 and
+// 32). The compact form is the address and the port in network byte order: 6 bytes for IPv4, 18 for
+// IPv6.
 //
-// Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement Proposal).
+// Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement
+// Proposal).
 import { isIP, isIPv6 } from 'node:net'
 import type { Holder } from '@halley/membership'
 import { memoize } from '@halley/model'
@@ -14,15 +16,18 @@ export { canonicalIp }
 export const COMPACT_BYTES = { 4: 6, 6: 18 } as const
 
 /**
- * From how far away an address can be reached. A host reaches only addresses whose scope is at least
- * that of its own: the internet no private network, and such a network no loopback.
+ * From how far away an address can be reached. A host reaches only addresses whose scope is at
+ * least that of its own: the internet no private network, and such a network no loopback.
  */
 export const SCOPES = { machine: 0, network: 1, internet: 2 } as const
 
 /** Room for an IPv4 address, so that the checks of each packet allocate nothing. */
 const OCTETS = new Uint8Array(4)
 
-/** The checks of one packet need the same address several times, so the bytes are cached. Callers must not change them. */
+/**
+ * The checks of one packet need the same address several times, so the bytes are cached. Callers
+ * must not change them.
+ */
 const ipv6Bytes = memoize(4_096, (ip: string) => {
   const bytes = Buffer.alloc(16)
   bytes.set(parseIpv6(ip).toByteArray())
@@ -110,7 +115,9 @@ export function scopeOf(ip: string): number {
   return scopeAt(OCTETS, 0, 4)
 }
 
-/** The scope of the address at this offset. Each offered peer is checked, so nothing is allocated. */
+/**
+ * The scope of the address at this offset. Each offered peer is checked, so nothing is allocated.
+ */
 export function scopeAt(bytes: Uint8Array, at: number, family: Family): number {
   const first = bytes[at]!
   const second = bytes[at + 1]!
@@ -139,8 +146,8 @@ export function isLocal(ip: string): boolean {
 }
 
 /**
- * The identity that is charged for a request from this address. A public IPv6 /64 counts as one address, because one machine usually has
- * all of it.
+ * The identity that is charged for a request from this address. A public IPv6 /64 counts as one
+ * address, because one machine usually has all of it.
  */
 export function holderOf(ip: string): Holder {
   return `address ${familyOf(ip) === 4 || isLocal(ip) ? ip : ipv6Bytes(ip).toString('hex', 0, 8)}`
@@ -156,7 +163,10 @@ export function isUnicast(ip: string): boolean {
   return bytes[0] !== 0xff && !isMapped(bytes) && bytes.some((byte) => byte !== 0)
 }
 
-/** Whether a node at `ip` is believed when it names an address. It must not lead into a more private network than its own. */
+/**
+ * Whether a node at `ip` is believed when it names an address. It must not lead into a more private
+ * network than its own.
+ */
 export function mayName(ip: string, named: Endpoint): boolean {
   return named.port > 0 && isUnicast(named.ip) && scopeOf(named.ip) >= scopeOf(ip)
 }

@@ -1,20 +1,26 @@
-// Encodes and decodes bencode, BitTorrent's serialization format (BEP 3). Each value has one canonical encoding. `decode` refuses any
-// other, and limits the nesting, so that hostile bytes cannot exhaust the stack. The exception is the order of keys in dictionaries,
-// because some clients do not sort them: `decode` accepts any order, `isSorted` checks it, and `encode` sorts.
+// Encodes and decodes bencode, BitTorrent's serialization format (BEP 3). Each value has one
+// canonical encoding. `decode` refuses any other, and limits the nesting, so that hostile bytes
+// cannot exhaust the stack. The exception is the order of keys in dictionaries, because some
+// clients do not sort them: `decode` accepts any order, `isSorted` checks it, and `encode` sorts.
 //
 //   decode(Buffer.from('d1:ai-3e1:bl2:hieee'))   Map { 'a' → -3, 'b' → [<68 69>] }
 //
-// Decoded strings are views into the input, not copies. Keys are decoded as Latin-1, with one character per byte.
+// Decoded strings are views into the input, not copies. Keys are decoded as Latin-1, with one
+// character per byte.
 //
-// The package `bencode` 4.0.1 is not safe for untrusted input: it keeps its state in the function, recurses as deep as a packet says, puts
-// `__proto__` into plain objects, and accepts `i1.5e`, strings that end beyond the packet, and trailing bytes.
+// The package `bencode` 4.0.1 is not safe for untrusted input: it keeps its state in the function,
+// recurses as deep as a packet says, puts `__proto__` into plain objects, and accepts `i1.5e`,
+// strings that end beyond the packet, and trailing bytes.
 import { MainlineError } from './errors.ts'
 
 /** An integer is a bigint if it is too large for a safe number. */
 export type Bencoded = number | bigint | Uint8Array | readonly Bencoded[] | Dictionary
 export type Dictionary = ReadonlyMap<string, Bencoded>
 
-/** Allowed nesting of lists and dictionaries. KRPC needs four levels; applications choose the values of BEP 44. */
+/**
+ * Allowed nesting of lists and dictionaries. KRPC needs four levels; applications choose the values
+ * of BEP 44.
+ */
 export const BENCODE_DEPTH = 32
 /** Allowed digits in the length of a string. No packet or request is that long. */
 const LENGTH_DIGITS = 7
@@ -40,8 +46,8 @@ export function decode(bytes: Uint8Array): Bencoded {
 }
 
 /**
- * Also accepts leading zeros, repeated keys, and trailing bytes. Used to find the transaction id of an invalid query, so that its sender
- * gets an error.
+ * Also accepts leading zeros, repeated keys, and trailing bytes. Used to find the transaction id of
+ * an invalid query, so that its sender gets an error.
  * @throws MainlineError BENCODE_INVALID, BENCODE_TOO_DEEP
  */
 export function decodeLoosely(bytes: Uint8Array): Bencoded {
@@ -49,8 +55,9 @@ export function decodeLoosely(bytes: Uint8Array): Bencoded {
 }
 
 /**
- * The entries of a dictionary, each as its original bytes, which the hash of a `.torrent` covers. It is
- * as lenient as `decodeLoosely`, and allows any nesting. Of a repeated key, the first entry counts.
+ * The entries of a dictionary, each as its original bytes, which the hash of a `.torrent` covers.
+ * It is as lenient as `decodeLoosely`, and allows any nesting. Of a repeated key, the first entry
+ * counts.
  * @throws MainlineError BENCODE_INVALID
  */
 export function rawEntries(bytes: Uint8Array): Map<string, Buffer> {

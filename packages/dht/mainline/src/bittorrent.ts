@@ -13,7 +13,9 @@ import { MainlineError } from './errors.ts'
 import { ID_BYTES } from './node-id.ts'
 
 export interface MainlineOptions {
-  /** `HOST:PORT` of the nodes through which to enter the DHT. Default: the well-known public ones. */
+  /**
+   * `HOST:PORT` of the nodes through which to enter the DHT. Default: the well-known public ones.
+   */
   readonly bootstrap?: readonly string[] | undefined
 }
 
@@ -24,14 +26,21 @@ export interface TorrentPeer {
   readonly port: number
 }
 
-/** A read-only node of [BitTorrent's Mainline DHT](../more/bittorrent-dht.md#from-a-program). An info-hash is 20 bytes, or 40 hexadecimal digits. */
+/**
+ * A read-only node of [BitTorrent's Mainline DHT](../more/bittorrent-dht.md#from-a-program). An
+ * info-hash is 20 bytes, or 40 hexadecimal digits.
+ */
 export interface Mainline extends AsyncDisposable {
   /**
-   * Announces that this machine serves the torrent at a port, and renews that until `withdraw` or `close`. Resolves when nodes have stored it, or when a `withdraw` or another `announce` ends it first.
+   * Announces that this machine serves the torrent at a port, and renews that until `withdraw` or
+   * `close`. Resolves when nodes have stored it, or when a `withdraw` or another `announce` ends it
+   * first.
    * @throws Error MAINLINE_UNREACHABLE, and nothing is announced then
    */
   announce(infoHash: string | Uint8Array, port: number): Promise<void>
-  /** Stops renewing an announcement. Mainline cannot delete one, so it stays for up to 45 minutes. */
+  /**
+   * Stops renewing an announcement. Mainline cannot delete one, so it stays for up to 45 minutes.
+   */
   withdraw(infoHash: string | Uint8Array): void
   /**
    * The peers that nodes list for the torrent. Anybody can add entries, and some are dead.

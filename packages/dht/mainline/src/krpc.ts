@@ -1,6 +1,6 @@
-// Reads and writes the messages of KRPC, the RPC protocol of BitTorrent's DHT (BEP 5). Each packet is one bencoded dictionary: a query, a
-// response or an error. An invalid query becomes a `Malformed` message, which is answered with an error. Any other invalid packet is
-// dropped.
+// Reads and writes the messages of KRPC, the RPC protocol of BitTorrent's DHT (BEP 5). Each packet
+// is one bencoded dictionary: a query, a response or an error. An invalid query becomes a
+// `Malformed` message, which is answered with an error. Any other invalid packet is dropped.
 import { type Bencoded, type Dictionary, decode, decodeLoosely, encode } from './bencode.ts'
 import { PACKET_BYTES, TRANSACTION_BYTES } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
@@ -8,7 +8,10 @@ import { ID_BYTES } from './node-id.ts'
 /** Size of a compact node, with its id of 20 bytes. */
 export const NODE_BYTES = { 4: 26, 6: 38 } as const
 
-/** Each error with its code, and the counter that it increases. Codes up to 204 are from BEP 5, the others from BEP 44. */
+/**
+ * Each error with its code, and the counter that it increases. Codes up to 204 are from BEP 5, the
+ * others from BEP 44.
+ */
 export const KRPC_ERRORS = {
   generic: { code: 201, counter: 'refusedOften' },
   server: { code: 202, counter: 'refusedBusy' },
@@ -30,7 +33,9 @@ export interface Query {
   /** Id of the node that sent the query. */
   readonly id: Uint8Array
   readonly args: Dictionary
-  /** Whether the sender answers no queries, so that it does not belong in routing tables (BEP 43). */
+  /**
+   * Whether the sender answers no queries, so that it does not belong in routing tables (BEP 43).
+   */
   readonly readOnly: boolean
   /** The sender's program: two letters, and usually two bytes for its version. */
   readonly version: Uint8Array | undefined
@@ -61,7 +66,10 @@ export interface Malformed {
 
 export type Message = Query | Response | Refusal | Malformed
 
-/** Returns undefined for a packet that has to be dropped: it is too large, is not bencode, or has no transaction id. */
+/**
+ * Returns undefined for a packet that has to be dropped: it is too large, is not bencode, or has no
+ * transaction id.
+ */
 export function readMessage(packet: Uint8Array): Message | undefined {
   if (packet.length > PACKET_BYTES) return undefined
   const message = dictionaryOf(packet)

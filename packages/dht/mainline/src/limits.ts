@@ -2,7 +2,10 @@
 
 // ── packets ──
 
-/** Largest packet that is read: a typical MTU. A put of BEP 44 has 1,000 bytes of value and about 300 others. */
+/**
+ * Largest packet that is read: a typical MTU. A put of BEP 44 has 1,000 bytes of value and about
+ * 300 others.
+ */
 export const PACKET_BYTES = 1_472
 /** Largest transaction id of a client, which is sent back to it. Most have two bytes (BEP 5). */
 export const TRANSACTION_BYTES = 32
@@ -11,7 +14,10 @@ export const TRANSACTION_BYTES = 32
 
 /** Nodes in a bucket, and nodes in an answer (BEP 5). */
 export const BUCKET_NODES = 8
-/** After this long without traffic, a node becomes questionable and an unchanged bucket is refreshed (BEP 5). */
+/**
+ * After this long without traffic, a node becomes questionable and an unchanged bucket is refreshed
+ * (BEP 5).
+ */
 export const QUIET_MS = 15 * 60_000
 /** Number of unanswered queries in a row that make a node bad. */
 export const MAX_FAILURES = 2

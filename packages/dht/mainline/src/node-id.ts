@@ -1,5 +1,6 @@
-// Generates and verifies Mainline DHT node ids that are bound to an IP address (BEP 42), so that no node can choose its position in the
-// DHT. The first 21 bits of an id are a checksum of the address and of the last three bits of the id.
+// Generates and verifies Mainline DHT node ids that are bound to an IP address (BEP 42), so that no
+// node can choose its position in the DHT. The first 21 bits of an id are a checksum of the address
+// and of the last three bits of the id.
 import { ipBytes, isLocal } from './addresses.ts'
 
 export const ID_BYTES = 20

@@ -1,5 +1,5 @@
-// Sends this node's DHT queries, and matches responses to them. A response counts only if it has the query's random transaction id, comes
-// from the address that was asked, and arrives in time.
+// Sends this node's DHT queries, and matches responses to them. A response counts only if it has
+// the query's random transaction id, comes from the address that was asked, and arrives in time.
 import type { Endpoint } from './addresses.ts'
 import { type Encodable, encode } from './bencode.ts'
 import type { Refusal, Response } from './krpc.ts'
@@ -35,7 +35,9 @@ export class Queries {
     return this.#open.size
   }
 
-  /** Sends a query. If too many are open, `answered` is called at once, as if there was no answer. */
+  /**
+   * Sends a query. If too many are open, `answered` is called at once, as if there was no answer.
+   */
   ask(to: Endpoint, method: string, args: Encodable, now: number, answered: OnResponse): void {
     if (this.#open.size >= MAX_QUERIES) {
       answered(undefined)
@@ -46,7 +48,10 @@ export class Queries {
     this.#send(encode({ a: args, q: method, ...this.#flags, t: transaction, y: 'q' }), to)
   }
 
-  /** Hands a response to its query's callback. @returns whether it belongs to a query to this address */
+  /**
+   * Hands a response to its query's callback.
+   * @returns whether it belongs to a query to this address
+   */
   receive(message: Response | Refusal, { ip, port }: Endpoint): boolean {
     const transaction = Buffer.from(message.transaction).toString('latin1')
     const query = this.#open.get(transaction)

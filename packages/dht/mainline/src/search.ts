@@ -1,9 +1,10 @@
 // An iterative Kademlia lookup in the Mainline DHT. It asks the nearest known
-// nodes for nearer ones, three at a time, until the eight nearest have answered. The number of queries is limited, whatever the nodes
-// answer.
+// nodes for nearer ones, three at a time, until the eight nearest have answered. The number of
+// queries is limited, whatever the nodes answer.
 //
-// Nodes whose ids do not belong to their addresses are asked too, because they may store peers. But they cannot end a lookup: it continues
-// until the eight nearest secure nodes have answered as well (BEP 42).
+// Nodes whose ids do not belong to their addresses are asked too, because they may store peers. But
+// they cannot end a lookup: it continues until the eight nearest secure nodes have answered as well
+// (BEP 42).
 import { compareDistance } from '@halley/membership'
 import { COMPACT_BYTES, type Endpoint, type Family, isUnicast, readCompact } from './addresses.ts'
 import { isBytes, NODE_BYTES, type Response } from './krpc.ts'
@@ -26,7 +27,9 @@ export interface SearchOptions {
   readonly maxQueries?: number
   /** Whether a node is believed when it names this address. Default: if that can be a node's. */
   readonly mayName?: (ip: string, named: Endpoint) => boolean
-  /** Asks a node for nodes near the target. After `onSlow`, the search goes on as if it were dead. */
+  /**
+   * Asks a node for nodes near the target. After `onSlow`, the search goes on as if it were dead.
+   */
   ask(
     to: Endpoint,
     id: Buffer | undefined,

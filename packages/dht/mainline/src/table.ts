@@ -1,11 +1,13 @@
-// The Kademlia routing table of the Mainline DHT node (BEP 5). It holds many of the nodes near our own id, and fewer the farther away they
-// are. It sends nothing itself: node.ts reports which nodes answered, and asks it which nodes to query. Three rules keep attackers from
-// filling it:
+// The Kademlia routing table of the Mainline DHT node (BEP 5). It holds many of the nodes near our
+// own id, and fewer the farther away they are. It sends nothing itself: node.ts reports which nodes
+// answered, and asks it which nodes to query. Three rules keep attackers from filling it:
 //
-//   1. A node enters the table only by answering a query of ours. A query with a forged address is not enough.
+//   1. A node enters the table only by answering a query of ours. A query with a forged address is
+//      not enough.
 //   2. A public address has at most one node in the table.
-//   3. A node is secure if its id belongs to its address (BEP 42). Others, such as Transmission, choose their ids freely. They get only the
-//      places in the table, and in the result of `nearest`, that no secure node wants.
+//   3. A node is secure if its id belongs to its address (BEP 42). Others, such as Transmission,
+//      choose their ids freely. They get only the places in the table, and in the result of
+//      `nearest`, that no secure node wants.
 import { compareDistance, sharedPrefixBits } from '@halley/membership'
 import { type Endpoint, isLocal } from './addresses.ts'
 import { BUCKET_NODES, MAX_FAILURES, QUIET_MS } from './limits.ts'
@@ -25,7 +27,10 @@ interface Entry extends KnownNode {
   failures: number
 }
 
-/** Bucket `i` has the ids that share exactly the first `i` bits with ours. The last bucket also has those that share more. */
+/**
+ * Bucket `i` has the ids that share exactly the first `i` bits with ours. The last bucket also has
+ * those that share more.
+ */
 interface Bucket {
   readonly entries: Entry[]
   changedAt: number
@@ -85,7 +90,10 @@ export class RoutingTable {
     this.version++
   }
 
-  /** The bucket of this id, with a free place; undefined if the bucket is full of nodes that keep theirs. */
+  /**
+   * The bucket of this id, with a free place; undefined if the bucket is full of nodes that keep
+   * theirs.
+   */
   #makeRoom(id: Uint8Array, isSecure: boolean, now: number): Bucket | undefined {
     for (;;) {
       const index = this.#indexOf(id)
@@ -117,12 +125,16 @@ export class RoutingTable {
     this.version++
   }
 
-  /** The secure nodes nearest to the target, nearest first. If they are too few, the nearest other ones follow. Bad nodes are left out. */
+  /**
+   * The secure nodes nearest to the target, nearest first. If they are too few, the nearest other
+   * ones follow. Bad nodes are left out.
+   */
   nearest(target: Uint8Array, max = BUCKET_NODES, accepts = (_node: Contact) => true): KnownNode[] {
     const usable = ({ entries }: Bucket) =>
       entries.filter((entry) => !isBad(entry) && accepts(entry))
     const start = this.#indexOf(target)
-    // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are farther away, the first one the farthest.
+    // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are
+    // farther away, the first one the farthest.
     const near = sortByDistance(this.#buckets.slice(start).flatMap(usable), target)
     const secure = () => near.filter(({ isSecure }) => isSecure)
     for (let index = start - 1; index >= 0 && secure().length < max; index--)
@@ -139,7 +151,8 @@ export class RoutingTable {
   }
 
   /**
-   * Ids to search for: a random one in each bucket that has not changed for a long time. The bucket then counts as changed.
+   * Ids to search for: a random one in each bucket that has not changed for a long time. The bucket
+   * then counts as changed.
    * @param random returns 20 random bytes
    */
   refreshed(now: number, random: () => Uint8Array): Buffer[] {
@@ -193,7 +206,8 @@ function yields(entry: Entry, isNewcomerSecure: boolean): boolean {
   return isBad(entry) || (isNewcomerSecure && !entry.isSecure)
 }
 
-// A bad node, which has missed several queries in a row, is not returned to others. It stays in its bucket until another node replaces it.
+// A bad node, which has missed several queries in a row, is not returned to others. It stays in its
+// bucket until another node replaces it.
 function isBad({ failures }: Entry): boolean {
   return failures >= MAX_FAILURES
 }
@@ -206,7 +220,10 @@ export function sortByDistance<T extends Contact>(entries: readonly T[], target:
   return [...entries].sort((a, b) => compareDistance(target, a.id, b.id))
 }
 
-/** An id that shares exactly the first `bits` bits with `self`. The bits after the first different one are those of `rest`. */
+/**
+ * An id that shares exactly the first `bits` bits with `self`. The bits after the first different
+ * one are those of `rest`.
+ */
 function withPrefix(self: Uint8Array, bits: number, rest: Uint8Array): Buffer {
   const id = Buffer.from(rest)
   for (let bit = 0; bit <= bits && bit < ID_BYTES * 8; bit++) {

@@ -1,5 +1,5 @@
-// The counters that this package reports as metrics, each with its help text. Every node counts failure detection (liveness) and network
-// coordinates. Gossip is counted only in a ring.
+// The counters that this package reports as metrics, each with its help text. Every node counts
+// failure detection (liveness) and network coordinates. Gossip is counted only in a ring.
 import type { Counts } from '@halley/model'
 
 export const LIVENESS_COUNTS = {

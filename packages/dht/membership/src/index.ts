@@ -1,5 +1,6 @@
-// @halley/membership: tracks which peers are up, how far away they are, and which of them store: the homes of the overlay, or the members of a ring. Like all
-// cores it is a deterministic state machine without I/O.
+// @halley/membership: tracks which peers are up, how far away they are, and which of them store:
+//   the homes of the overlay, or the members of a ring. Like all cores it is a deterministic state
+//   machine without I/O.
 export { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from './counts.ts'
 export { MEMBERSHIP_DEFAULTS, type MembershipOptions } from './options.ts'
 export {

@@ -1,4 +1,5 @@
-// The options of membership, with their defaults. Each option is described where it is used, in the interfaces below.
+// The options of membership, with their defaults. Each option is described where it is used, in the
+// interfaces below.
 
 import { TRANSITION_MS } from '@halley/model'
 import type { StandingOptions } from './overlay/standing.ts'
@@ -24,9 +25,10 @@ export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
   gossipEveryMs: 1_000,
   gossipOutsidePercent: 10,
   gossipDownPercent: 10,
-  // Ten minutes. Programs that join for one job are gone by then. With the session lengths of real networks, most other nodes stay much longer.
+  // Ten minutes. Programs that join for one job are gone by then. With the session lengths of real
+  // networks, most other nodes stay much longer.
   probationMs: TRANSITION_MS,
-  // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one
-  // (docs/operate/layout.md).
+  // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough
+  // partitions to compare one by one (docs/operate/layout.md).
   partitions: 4_096
 }

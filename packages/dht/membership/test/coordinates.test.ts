@@ -1,5 +1,5 @@
-// Coordinates that are learned from round trips. The nodes lie on a plane, where coordinates can be exact. Each test adds one kind of
-// trouble.
+// Coordinates that are learned from round trips. The nodes lie on a plane, where coordinates can be
+// exact. Each test adds one kind of trouble.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { COORDINATE_MS, type Coordinate, createPrng, distance, type Prng } from '@halley/model'
@@ -33,7 +33,10 @@ class Village {
     this.nodes = this.places.map((_, at) => new Coordinates(createPrng(`${seed} ${at}`)))
   }
 
-  /** Each node measures one other, this many times. `says` may lie for a node, `takes` may delay its answer. */
+  /**
+   * Each node measures one other, this many times. `says` may lie for a node, `takes` may delay its
+   * answer.
+   */
   rounds(
     count: number,
     {
@@ -52,7 +55,10 @@ class Village {
       })
   }
 
-  /** The relative error that half of the estimates between these nodes stay below, or another share of them. */
+  /**
+   * The relative error that half of the estimates between these nodes stay below, or another share
+   * of them.
+   */
   error(among: readonly number[] = this.nodes.map((_, at) => at), share = 0.5): number {
     const errors = among.flatMap((a) =>
       among

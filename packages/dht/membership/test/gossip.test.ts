@@ -37,7 +37,8 @@ describe('gossip: spreading', () => {
       made.start('newcomer', { seeds: ['n3'] })
       return rounds(made)
     })
-    // log2(10) = 3.3, log2(100) = 6.6; news makes whoever hears it tell on at once, so that is far above what is needed.
+    // log2(10) = 3.3, log2(100) = 6.6; news makes whoever hears it tell on at once, so that is far
+    // above what is needed.
     assert.ok((taken[0] as number) <= 4 && (taken[1] as number) <= 7, `${taken} rounds`)
   })
 

@@ -1,4 +1,5 @@
-// The life of one node in the ring: joining, restarting, leaving, being removed, and what its disk has to do with it.
+// The life of one node in the ring: joining, restarting, leaving, being removed, and what its disk
+// has to do with it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeId } from '@halley/model'

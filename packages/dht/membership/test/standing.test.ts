@@ -1,4 +1,5 @@
-// The rules of standing, as the node S sees them. Nodes are letters, and those in lower case were empty when S met them. N is 3, and W is 2.
+// The rules of standing, as the node S sees them. Nodes are letters, and those in lower case were
+// empty when S met them. N is 3, and W is 2.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -80,7 +81,9 @@ class Observer {
     return this.pass(2 * TRANSITION_MS, () => this.standing.role === 'home')
   }
 
-  /** How long the handover takes, how many copies it reports as left, and whether it says farewell. */
+  /**
+   * How long the handover takes, how many copies it reports as left, and whether it says farewell.
+   */
   leaves(left: number, isForGood = false, meanwhile = (): unknown => undefined): unknown[] {
     this.left = left
     this.standing.leave(isForGood)

@@ -1,4 +1,5 @@
-// Which protocol level a node may use, as its peers come and go. The node has a level above OLDEST_PEER here.
+// Which protocol level a node may use, as its peers come and go. The node has a level above
+// OLDEST_PEER here.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { OLDEST_PEER } from '@halley/model'

@@ -1,4 +1,5 @@
-// Members in a few words, and nodes that gossip in memory: real cores, exact delivery, no clock but an argument.
+// Members in a few words, and nodes that gossip in memory: real cores, exact delivery, no clock but
+// an argument.
 import {
   createPrng,
   type Member,
@@ -120,7 +121,9 @@ export class Town {
     return this.#station(id).disk
   }
 
-  /** What the node asked of the world since it was last looked at, apart from messages and stores. */
+  /**
+   * What the node asked of the world since it was last looked at, apart from messages and stores.
+   */
   said(id: NodeId): string[] {
     return this.#station(id).said.splice(0)
   }

@@ -1,5 +1,6 @@
-// Encodes the arguments of a call or a message as a storable value (values/value.ts). Values have no `undefined`, so the mark `{ $undefined: true }` stands
-// for such an argument. An argument that happens to look like the mark is wrapped once more: `{ $undefined: { $undefined: true } }`.
+// Encodes the arguments of a call or a message as a storable value (values/value.ts). Values have
+// no `undefined`, so the mark `{ $undefined: true }` stands for such an argument. An argument that
+// happens to look like the mark is wrapped once more: `{ $undefined: { $undefined: true } }`.
 //
 // The client shares this file, because users sign the marked arguments.
 
@@ -20,8 +21,8 @@ export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
 }
 
 /**
- * The arguments for stored classes that know no marks: trailing undefined arguments are omitted, and the
- * other undefined ones become null.
+ * The arguments for stored classes that know no marks: trailing undefined arguments are omitted,
+ * and the other undefined ones become null.
  */
 export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null)[] {
   return Array.from(
@@ -32,7 +33,10 @@ export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null
 
 type Mark = { readonly $undefined: true | Mark }
 
-/** Bounds the recursion of `isMark`, because an argument may contain itself. No valid value is nested this deeply. */
+/**
+ * Bounds the recursion of `isMark`, because an argument may contain itself. No valid value is
+ * nested this deeply.
+ */
 const DEPTH = 100
 
 export function hasMarks(args: readonly unknown[]): boolean {

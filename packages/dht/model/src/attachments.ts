@@ -1,7 +1,9 @@
-// Attachments: the records that an ordered object keeps beside its state, such as its rows. They form one sorted map, change in the log
-// entry of the event that changes them, and end with the object.
+// Attachments: the records that an ordered object keeps beside its state, such as its rows. They
+// form one sorted map, change in the log entry of the event that changes them, and end with the
+// object.
 //
-// A name is a string of bytes, written as Latin-1 text so that `<` compares it as the disk does. Its first character names its table.
+// A name is a string of bytes, written as Latin-1 text so that `<` compares it as the disk does.
+// Its first character names its table.
 import { firstAbove } from './collections/sorted-map.ts'
 
 export type Attachment = readonly [name: string, value: Uint8Array]
@@ -61,13 +63,19 @@ export function under(prefix: string): Span {
   }
 }
 
-/** The `after` of a span that includes this name and no earlier one: `ra\xff` for `rb`. That holds for names that end in UTF-8, which has no byte 255. */
+/**
+ * The `after` of a span that includes this name and no earlier one: `ra\xff` for `rb`. That holds
+ * for names that end in UTF-8, which has no byte 255.
+ */
 export function justBefore(name: string): string {
   const last = name.charCodeAt(name.length - 1)
   return name.slice(0, -1) + (last === 0 ? '' : `${String.fromCharCode(last - 1)}\xff`)
 }
 
-/** The totals after a name's value has changed from one size to another. Undefined: there is no value. */
+/**
+ * The totals after a name's value has changed from one size to another. Undefined: there is no
+ * value.
+ */
 export function resized(totals: Totals, name: string, from?: number, to?: number): Totals {
   const bytesOf = (size?: number): number => (size === undefined ? 0 : name.length + size)
   return {
@@ -146,7 +154,10 @@ const MAX_INSERTED = 64
 export class ChangedAttachments implements Attachments {
   readonly #base: Attachments
   readonly #changes = new SortedChanges<{ readonly value: Uint8Array | null }>()
-  /** Cached totals, only of the tables whose totals were requested. Computing a table's totals reads each changed name. */
+  /**
+   * Cached totals, only of the tables whose totals were requested. Computing a table's totals reads
+   * each changed name.
+   */
   readonly #totals = new Map<string, Totals>()
 
   constructor(base: Attachments, changes: Iterable<AttachmentChange> = []) {

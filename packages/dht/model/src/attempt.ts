@@ -1,6 +1,7 @@
-// Idempotency: how a node recognizes that several attempts are retries of one request, so that it takes effect once. Coordinators remember
-// answers in memory (packages/dht/request-path/src/request/receipts.ts), and the Raft groups of ordered objects in their logs
-// (packages/ordered/order/src/objects/receipts.ts).
+// Idempotency: how a node recognizes that several attempts are retries of one request, so that it
+// takes effect once. Coordinators remember answers in memory
+// (packages/dht/request-path/src/request/receipts.ts), and the Raft groups of ordered objects in
+// their logs (packages/ordered/order/src/objects/receipts.ts).
 import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
 import { toLegacyRequest } from './old-data/conditions.ts'
@@ -19,15 +20,18 @@ export function mayTakeEffect(request: ClientRequest): boolean {
 }
 
 /**
- * The names by which a retry is recognized. Each user and each scope has its own ids. A signed write is also known by the id in its
- * signature (proof), whichever token it comes with.
+ * The names by which a retry is recognized. Each user and each scope has its own ids. A signed
+ * write is also known by the id in its signature (proof), whichever token it comes with.
  */
 export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: Attempt): string[] {
   const name = `${user}\n${scope}\n${id}`
   return request === undefined ? [name] : [`${user}\n${request}`, name]
 }
 
-/** The name, as in `namesOfAttempt`, of the request that has to run before this one (`Attempt.after`), if there is one. */
+/**
+ * The name, as in `namesOfAttempt`, of the request that has to run before this one
+ * (`Attempt.after`), if there is one.
+ */
 export function nameOfPredecessor(
   { user = '' }: Caller,
   { scope, after }: Attempt
@@ -53,8 +57,9 @@ export function fingerprintOf(caller: Caller, attempt: Attempt): number {
 }
 
 /**
- * A hash that is the same for all attempts at a request. Each gateway counts a put's lifetime from another moment, so the hash covers the lifetime's length,
- * not its end. Raft groups store the hash, so it is computed from the old encoding, which all releases of Halley write.
+ * A hash that is the same for all attempts at a request. Each gateway counts a put's lifetime from
+ * another moment, so the hash covers the lifetime's length, not its end. Raft groups store the
+ * hash, so it is computed from the old encoding, which all releases of Halley write.
  */
 export function digestOfRequest(given: ClientRequest, attempt: Attempt): string {
   // An owner signs each attempt again.
@@ -85,7 +90,10 @@ function withoutInstance(request: ClientRequest): ClientRequest {
   return get
 }
 
-/** The failure for a request whose id a different request has used. A signed write has its id in its proof, so there the proof is invalid. */
+/**
+ * The failure for a request whose id a different request has used. A signed write has its id in its
+ * proof, so there the proof is invalid.
+ */
 export function idReused({ request }: Caller): ClientResponse {
   const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
   return {
@@ -94,7 +102,10 @@ export function idReused({ request }: Caller): ClientResponse {
   }
 }
 
-/** Whether the object's handler returned nothing, to a client that can be answered later. One sibling's reply would hide a conflict. */
+/**
+ * Whether the object's handler returned nothing, to a client that can be answered later. One
+ * sibling's reply would hide a conflict.
+ */
 export function awaitsLateReply(response: ClientResponse): boolean {
   if (!response.ok || response.op !== 'get') return false
   const { replies } = response
@@ -106,8 +117,8 @@ function isSilent({ silent }: Reply): boolean {
 }
 
 /**
- * The failure for a retry of a get that waits for a later reply. The object keeps the first attempt's reply token (capability), so its
- * reply cannot reach a later attempt.
+ * The failure for a retry of a get that waits for a later reply. The object keeps the first
+ * attempt's reply token (capability), so its reply cannot reach a later attempt.
  */
 export const REPLY_LOST: ClientResponse = {
   ok: false,

@@ -1,5 +1,6 @@
-// The header comments of a bundle, which is an object's code with its imports, compiled into one module. They say what the code is without running it.
-// `readObject` writes them, and nodes and the command line read them.
+// The header comments of a bundle, which is an object's code with its imports, compiled into one
+// module. They say what the code is without running it. `readObject` writes them, and nodes and the
+// command line read them.
 
 const BUNDLE = '// halley bundle'
 const CLASS = /^\/\/ halley bundle of class (\S{1,256})\n/
@@ -48,12 +49,17 @@ export function isBundle(code: string): boolean {
   return code.startsWith(BUNDLE)
 }
 
-/** The name, as written, of the class that the code was compiled from. Undefined for any other code. */
+/**
+ * The name, as written, of the class that the code was compiled from. Undefined for any other code.
+ */
 export function classNameOf(code: string): string | undefined {
   return CLASS.exec(code)?.[1]
 }
 
-/** The comment by which a bundle asks the sandbox for groups of globals, such as `intl` (sandbox/src/web/globals.ts). */
+/**
+ * The comment by which a bundle asks the sandbox for groups of globals, such as `intl`
+ * (sandbox/src/web/globals.ts).
+ */
 export function globalsLine(groups: readonly string[]): string {
   return groups.length === 0 ? '' : `// halley globals: ${groups.join(' ')}\n`
 }
@@ -76,19 +82,25 @@ export function hasReads(code: string): boolean {
   return requestedGroups(code).includes('reads')
 }
 
-/** Begins a line that Halley adds to an object's log. The text says what has happened, and gives advice after its last semicolon. */
+/**
+ * Begins a line that Halley adds to an object's log. The text says what has happened, and gives
+ * advice after its last semicolon.
+ */
 export const WARNING_PREFIX = 'halley warning: '
 
 /**
- * The comments at the end of a bundle that hold the bundler's warnings, so that every way to deploy can
- * report them.
+ * The comments at the end of a bundle that hold the bundler's warnings, so that every way to deploy
+ * can report them.
  */
 export function warningLines(warnings: readonly string[]): string {
   const lines = warnings.map((message) => `// ${WARNING_PREFIX}${message.replace(/\s+/g, ' ')}\n`)
   return [...new Set(lines)].sort().join('')
 }
 
-/** The bundle without the notes before its last line, the source map. They do not change what it does. */
+/**
+ * The bundle without the notes before its last line, the source map. They do not change what it
+ * does.
+ */
 export function withoutWarnings(code: string): string {
   const lastLineAt = code.trimEnd().lastIndexOf('\n') + 1
   const lines = code.slice(0, lastLineAt).split('\n').slice(0, -1)

@@ -1,11 +1,14 @@
-// With a capability an object can answer a client later, once: `<32 hex digits>.<the id of the client's node>`. That node has a table of
-// its capabilities, with the client and the object that may use each. So a capability needs no signature: it is useless without the table,
-// and nobody can guess it.
+// With a capability an object can answer a client later, once: `<32 hex digits>.<the id of the
+// client's node>`. That node has a table of its capabilities, with the client and the object that
+// may use each. So a capability needs no signature: it is useless without the table, and nobody can
+// guess it.
 //
-//   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80 random bits
+//   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80
+//                                     random bits
 //   128 random bits                   without a deadline
 //
-// The deadline lets an object forget clients that have stopped waiting. The sandbox's `comet.isWaiting` reads the same format.
+// The deadline lets an object forget clients that have stopped waiting. The sandbox's
+// `comet.isWaiting` reads the same format.
 import { CAPABILITY_CHARACTERS } from './limits.ts'
 import type { NodeId } from './request.ts'
 import type { Millis } from './time.ts'

@@ -8,7 +8,10 @@ export function conflictAt(context: string) {
   return { code: 'CONFLICT', message, details: { context } }
 }
 
-/** Marks the result of a get. Its `value` throws, but is not enumerable, so that the result can be logged. */
+/**
+ * Marks the result of a get. Its `value` throws, but is not enumerable, so that the result can be
+ * logged.
+ */
 export function asConflict<Result extends object>(result: Result, error: () => Error): Result {
   return Object.defineProperty(Object.assign(result, { isConflict: true }), 'value', {
     get: () => {

@@ -1,8 +1,9 @@
-// Network coordinates (Dabek, Cox, Kaashoek and Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004). They are
-// points in a space in which the distance between two nodes is the estimated round trip time between them.
+// Network coordinates (Dabek, Cox, Kaashoek and Morris, "Vivaldi: A Decentralized Network
+// Coordinate System", SIGCOMM 2004). They are points in a space in which the distance between two
+// nodes is the estimated round trip time between them.
 //
-// A coordinate has two parts. The vector models the path through the core of the network. The height models the node's access link, which
-// is part of every path to this node.
+// A coordinate has two parts. The vector models the path through the core of the network. The
+// height models the node's access link, which is part of every path to this node.
 import { COORDINATE_DIMENSIONS, COORDINATE_MS } from './limits.ts'
 
 export interface Coordinate {
@@ -25,8 +26,8 @@ export function distance(a: Coordinate, b: Coordinate): number {
 }
 
 /**
- * The coordinate as it is sent to other nodes: within its bounds, and rounded to 1/64 ms, the error to 1/1024. Finer steps would not mean
- * anything, and these numbers fit into four bytes each.
+ * The coordinate as it is sent to other nodes: within its bounds, and rounded to 1/64 ms, the error
+ * to 1/1024. Finer steps would not mean anything, and these numbers fit into four bytes each.
  */
 export function roundCoordinate({ vector, height, error }: Coordinate): Coordinate {
   return {

@@ -1,5 +1,6 @@
-// Counters for the status and the metrics of a node. Each package has one table of counters, with a help text for each name.
-// Only names in the table can be counted, and all of them are reported, even while they are 0.
+// Counters for the status and the metrics of a node. Each package has one table of counters, with a
+// help text for each name. Only names in the table can be counted, and all of them are reported,
+// even while they are 0.
 //
 //   export const REPLICATION_COUNTS = { handedOver: 'requests handed to other nodes to coordinate', … }
 //   const counts = new Counts(REPLICATION_COUNTS)
@@ -34,7 +35,10 @@ export class Counts<Name extends string> {
   }
 }
 
-/** Always-writable and ordered objects both count these. The node reports the sums, so one alert covers both. */
+/**
+ * Always-writable and ordered objects both count these. The node reports the sums, so one alert
+ * covers both.
+ */
 export const NO_ROOM_COUNTS = {
   storesRefused:
     'writes that the disk refused, or had no room for. The leader of a group also counts those for which most members had no room. Make room on the disk, or check whether it works',

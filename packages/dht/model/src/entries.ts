@@ -1,19 +1,24 @@
-// The signed entries that an owned key consists of (docs/build/owned.md). Nodes and browsers both import this file, so that they agree on what is
-// signed, who may write, and which entry supersedes which. It therefore imports nothing.
+// The signed entries that an owned key consists of (docs/build/owned.md). Nodes and browsers both
+// import this file, so that they agree on what is signed, who may write, and which entry supersedes
+// which. It therefore imports nothing.
 //
 //   key      OWNER/NAME, where OWNER is an Ed25519 public key
 //   rules    one entry of the owner: who else may write
 //   value    the entries without a name, one for each writer. The latest of them is the key's value
 //   others   named entries. Each author has names of its own, so nobody can replace another's entry
 //
-// Of two entries with the same author and name, the later one supersedes the other. "Later" depends on signed fields alone.
+// Of two entries with the same author and name, the later one supersedes the other. "Later" depends
+// on signed fields alone.
 
 export interface SignedEntry {
   /** The public key that has signed it, in base64url. */
   readonly author: string
   /** Empty for the key's value, and for the rules. */
   readonly name: string
-  /** The sequence number. Clients use the time in milliseconds, or one more than the entry that they replace. */
+  /**
+   * The sequence number. Clients use the time in milliseconds, or one more than the entry that they
+   * replace.
+   */
   readonly seq: number
   /** What the entry holds: a value, an encrypted value, a deletion, or the rules of the key. */
   readonly kind: (typeof KINDS)[number]
@@ -27,11 +32,17 @@ export interface SignedEntry {
 export interface Rules {
   /** These users may write the value and named entries. */
   readonly writers?: readonly string[]
-  /** A module with `onValidate`. Any other user is a guest, and may write the named entries that it accepts. */
+  /**
+   * A module with `onValidate`. Any other user is a guest, and may write the named entries that it
+   * accepts.
+   */
   readonly validator?: string
   /** These users may write nothing, even if they are among the writers. */
   readonly banned?: readonly string[]
-  /** The bytes that all entries of one guest may take, as `Guest` counts them. Default: all the room of the guests. */
+  /**
+   * The bytes that all entries of one guest may take, as `Guest` counts them. Default: all the room
+   * of the guests.
+   */
   readonly guestBytes?: number
 }
 
@@ -41,7 +52,10 @@ export interface Guest {
   readonly author: string
   /** How many entries it has, with its deletions and those that a reader cannot open. */
   readonly entries: number
-  /** What these take: their names and bodies, and 256 bytes each for the author, the signature and the rest. */
+  /**
+   * What these take: their names and bodies, and 256 bytes each for the author, the signature and
+   * the rest.
+   */
   readonly bytes: number
 }
 
@@ -51,8 +65,9 @@ export interface SignedRules extends Omit<Rules, 'guestBytes'> {
 }
 
 /**
- * Revocations by earlier rules, as sequence numbers. Without this history, new rules that permit a user again would also bring back the user's removed
- * entries. And a reader that has missed some rules could not tell which entries were removed.
+ * Revocations by earlier rules, as sequence numbers. Without this history, new rules that permit a
+ * user again would also bring back the user's removed entries. And a reader that has missed some
+ * rules could not tell which entries were removed.
  */
 export interface RulesHistory {
   /** Users that were revoked as writers. Their entries up to this number count as a guest's. */
@@ -65,7 +80,10 @@ export interface RulesHistory {
   readonly validator?: number
 }
 
-/** An author's role under the rules. A `member` is the owner or a writer. A `guest`'s entry counts if the validator accepts it, a `stranger`'s never. */
+/**
+ * An author's role under the rules. A `member` is the owner or a writer. A `guest`'s entry counts
+ * if the validator accepts it, a `stranger`'s never.
+ */
 export type Standing = 'member' | 'guest' | 'stranger'
 
 const KINDS = ['value', 'encrypted', 'deleted', 'rules'] as const
@@ -74,16 +92,23 @@ const KINDS = ['value', 'encrypted', 'deleted', 'rules'] as const
 export const ENTRY_BODY_BYTES = 64 * 1024
 export const ENTRY_NAME_BYTES = 128
 
-/** Bytes for the entries of a key, besides its rules. Guests cannot take the members' room. Together they fit into one value of 1 MiB. */
+/**
+ * Bytes for the entries of a key, besides its rules. Guests cannot take the members' room. Together
+ * they fit into one value of 1 MiB.
+ */
 export const ENTRY_ROOM = { member: 320 * 1024, guest: 600 * 1024, stranger: 0 } as const
 
-/** Each new entry of a guest costs a signature check and a run of the validator, so one put has at most this many. */
+/**
+ * Each new entry of a guest costs a signature check and a run of the validator, so one put has at
+ * most this many.
+ */
 export const GUEST_ENTRIES_PER_PUT = 64
 
 /** An entry takes this much besides its name and body. */
 const ENTRY_OVERHEAD_BYTES = 256
 
-// Base64 has several spellings for the last character. Only one is allowed, or a third party could make variants of an entry.
+// Base64 has several spellings for the last character. Only one is allowed, or a third party could
+// make variants of an entry.
 const PUBLIC_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/
 const SIGNATURE = /^[\w-]{85}[AQgw]$/
 const PUBLIC_KEY_CHARACTERS = 43
@@ -92,13 +117,14 @@ export function isPublicKey(text: unknown): text is string {
   return typeof text === 'string' && PUBLIC_KEY.test(text)
 }
 
-// The first 30 bytes of all encodings of the eight points of small order: y is 0, 1, p - 1, p, p + 1, or that of a point of order 8.
+// The first 30 bytes of all encodings of the eight points of small order: y is 0, 1, p - 1, p, p +
+// 1, or that of a point of order 8.
 const SMALL_ORDER =
   /^(?:A[AQ]A{38}|7[Pfv]_{38}|JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T|xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5Ks)/
 
 /**
- * Whether anybody can sign for this public key. RFC 8032 permits such keys, so their signatures are valid
- * (old-data/small-order.ts).
+ * Whether anybody can sign for this public key. RFC 8032 permits such keys, so their signatures are
+ * valid (old-data/small-order.ts).
  */
 export function isWeakKey(publicKey: string): boolean {
   return SMALL_ORDER.test(publicKey)
@@ -119,7 +145,10 @@ export function ownerOf(key: string): string | undefined {
   return hasName && isPublicKey(owner) ? owner : undefined
 }
 
-/** The text that an author signs. It names the key, so an entry is worthless under any other. No JWT begins like it, so it cannot pass for a signed request. */
+/**
+ * The text that an author signs. It names the key, so an entry is worthless under any other. No JWT
+ * begins like it, so it cannot pass for a signed request.
+ */
 export function signedText(key: string, entry: Omit<SignedEntry, 'signature'>): string {
   return JSON.stringify([
     'halley-entry-1',
@@ -132,7 +161,10 @@ export function signedText(key: string, entry: Omit<SignedEntry, 'signature'>): 
   ])
 }
 
-/** The entries in untrusted data, without any other properties. Undefined if one is malformed. Signatures and sizes are not checked. */
+/**
+ * The entries in untrusted data, without any other properties. Undefined if one is malformed.
+ * Signatures and sizes are not checked.
+ */
 export function parseEntries(key: string, data: unknown): SignedEntry[] | undefined {
   if (!Array.isArray(data)) return undefined
   const entries: SignedEntry[] = []
@@ -159,7 +191,10 @@ function isWellFormed(
   return kind !== 'deleted' || body === ''
 }
 
-/** Undefined unless the JSON is valid rules. An unknown property might be a restriction, so it is not ignored. */
+/**
+ * Undefined unless the JSON is valid rules. An unknown property might be a restriction, so it is
+ * not ignored.
+ */
 export function parseRules(json: string): SignedRules | undefined {
   try {
     const rules = JSON.parse(json)
@@ -208,7 +243,10 @@ export function slotOf({
   return kind === 'rules' ? 'rules' : `${author}/${name}`
 }
 
-/** Positive if `a` is the later one. Signatures break ties, so that all replicas choose the same of two concurrent entries. */
+/**
+ * Positive if `a` is the later one. Signatures break ties, so that all replicas choose the same of
+ * two concurrent entries.
+ */
 export function compareEntries(a: SignedEntry, b: SignedEntry): number {
   return a.seq - b.seq || (a.signature === b.signature ? 0 : a.signature < b.signature ? -1 : 1)
 }
@@ -226,10 +264,13 @@ export function rulesOf(entries: readonly SignedEntry[]): SignedRules {
   return (latest && parseRules(latest.body)) ?? {}
 }
 
-/** Begins the refusal of an entry on which the validator has thrown an error or exceeded a limit. */
+/**
+ * Begins the refusal of an entry on which the validator has thrown an error or exceeded a limit.
+ */
 export const VALIDATOR_FAILED = 'the validator failed: '
 
-// `guestBytes` is signed as a comment at the end of the validator, because stored signatures cover that form.
+// `guestBytes` is signed as a comment at the end of the validator, because stored signatures cover
+// that form.
 const GUEST_BYTES = /\n\/\/ guestBytes: (\d{1,16})$/
 
 /** Rules in the form in which they are signed. */
@@ -251,7 +292,10 @@ export function plainRules({ history: _, ...rules }: SignedRules): Rules {
 
 const userSets = new WeakMap<readonly string[], ReadonlySet<string>>()
 
-/** Whether the user is in the list. The list is cached as a Set, because a key may have thousands of entries, and over a thousand bans. */
+/**
+ * Whether the user is in the list. The list is cached as a Set, because a key may have thousands of
+ * entries, and over a thousand bans.
+ */
 function lists(users: readonly string[] | undefined, user: string): boolean {
   if (users === undefined) return false
   if (!userSets.has(users)) userSets.set(users, new Set(users))
@@ -276,7 +320,10 @@ export function bytesOfEntry({ name, body }: SignedEntry): number {
   return ENTRY_OVERHEAD_BYTES + bytesOfText(name) + bytesOfText(body)
 }
 
-/** The guests among the authors, those that take the most room first. @param entries one for each slot */
+/**
+ * The guests among the authors, those that take the most room first.
+ * @param entries one for each slot
+ */
 export function guestsOf(
   key: string,
   rules: SignedRules,

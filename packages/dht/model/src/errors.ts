@@ -1,4 +1,5 @@
-// The errors for bad input, such as an invalid key or malformed bytes. Programs act on the codes, so a code never changes its meaning.
+// The errors for bad input, such as an invalid key or malformed bytes. Programs act on the codes,
+// so a code never changes its meaning.
 import type { FailureCode } from './failure.ts'
 
 /** docs/reference/errors.md is generated from this table. */
@@ -45,12 +46,17 @@ export type ModelErrorCode =
 
 export type ErrorDetails = Readonly<Record<string, string | number>>
 
-/** The base of the error classes of all packages. Each subclass sets its `name`, because bundling may rename classes. */
+/**
+ * The base of the error classes of all packages. Each subclass sets its `name`, because bundling
+ * may rename classes.
+ */
 export abstract class CodedError<
   Code extends string = string,
   Details extends object = ErrorDetails
 > extends Error {
-  /** docs/reference/errors.md lists the codes: what happened, what to do, and whether a retry helps. */
+  /**
+   * docs/reference/errors.md lists the codes: what happened, what to do, and whether a retry helps.
+   */
   readonly code: Code
   /** The numbers and names in the message, for programs. */
   readonly details: Details

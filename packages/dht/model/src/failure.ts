@@ -1,10 +1,10 @@
-// Failures: why a request failed. A failure is sent between nodes and to clients. It has a stable code, a human-readable message, and the
-// numbers behind the message.
+// Failures: why a request failed. A failure is sent between nodes and to clients. It has a stable
+// code, a human-readable message, and the numbers behind the message.
 import { retryOf } from './retries.ts'
 
 /**
- * The codes that a client may get. If a handler failed, it may also get a code of the sandbox. docs/reference/errors.md is generated from this table
- * and that of retries.ts.
+ * The codes that a client may get. If a handler failed, it may also get a code of the sandbox.
+ * docs/reference/errors.md is generated from this table and that of retries.ts.
  */
 export const FAILURES = {
   // the network
@@ -382,21 +382,25 @@ export const FAILURES = {
 
 export type FailureCode = keyof typeof FAILURES
 
-/** Whether the same request may succeed later. A failure of a handler in the sandbox never counts as temporary here. */
+/**
+ * Whether the same request may succeed later. A failure of a handler in the sandbox never counts as
+ * temporary here.
+ */
 export function isTemporary(code: string): boolean {
   return Object.hasOwn(FAILURES, code) && retryOf({ code }) !== 'no'
 }
 
 /**
- * A node that is not the coordinator, or not the only one, answers a get with this code if handlers would
- * have to run or to change the object. Two coordinators that run handlers at the same time would not see each
- * other's changes. Clients never get this code.
+ * A node that is not the coordinator, or not the only one, answers a get with this code if handlers
+ * would have to run or to change the object. Two coordinators that run handlers at the same time
+ * would not see each other's changes. Clients never get this code.
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
 
 /**
- * The answer to a retry that is not executed, because an earlier attempt may have taken effect. Further retries get the same answer.
- * Other nodes recognise it by its message, so that must not change.
+ * The answer to a retry that is not executed, because an earlier attempt may have taken effect.
+ * Further retries get the same answer. Other nodes recognise it by its message, so that must not
+ * change.
  */
 export const OUTCOME_UNKNOWN: Failure = {
   code: 'TIMEOUT',
@@ -428,10 +432,16 @@ export interface Failure {
   readonly details?: Readonly<Record<string, string | number>>
 }
 
-/** What may keep a node from working although it answers: a disk that hangs, or a sandbox that does not answer. */
+/**
+ * What may keep a node from working although it answers: a disk that hangs, or a sandbox that does
+ * not answer.
+ */
 export type StalledPart = 'disk' | 'sandbox'
 
-/** The handler that has thrown a `Refusal`, if that is the failure. Only the message names the class of the error. */
+/**
+ * The handler that has thrown a `Refusal`, if that is the failure. Only the message names the class
+ * of the error.
+ */
 export function refuserOf({
   code,
   message

@@ -1,5 +1,6 @@
-// The HTTP requests of a workflow's `fetch` (docs/build/workflows.md). A request is a send like a webhook (mail.ts), but it names a URL, has
-// headers both ways, and every response goes to its sender, a streamed one in several parts.
+// The HTTP requests of a workflow's `fetch` (docs/build/workflows.md). A request is a send like a
+// webhook (mail.ts), but it names a URL, has headers both ways, and every response goes to its
+// sender, a streamed one in several parts.
 //
 // Code in the sandbox has two functions for them, which sandbox/src/guest/workflows/calls.js calls:
 //
@@ -16,7 +17,10 @@ export type RequestContent = {
   readonly url: string
   readonly headers: HeaderList
   readonly body?: Uint8Array
-  /** The Idempotency-Key, unless the headers have one: up to 64 letters, digits, hyphens and underscores. Default: the id of the send. */
+  /**
+   * The Idempotency-Key, unless the headers have one: up to 64 letters, digits, hyphens and
+   * underscores. Default: the id of the send.
+   */
   readonly key?: string
 }
 
@@ -36,7 +40,10 @@ export type ResponsePart = {
   readonly body?: Uint8Array
   /** In the last part: why no response came, or why its body ends early. */
   readonly error?: SendError
-  /** In the first part: this answers a repetition, and does not tell whether an earlier attempt has taken effect. */
+  /**
+   * In the first part: this answers a repetition, and does not tell whether an earlier attempt has
+   * taken effect.
+   */
   readonly isInDoubt?: true
   /** Further parts follow. */
   readonly more?: true
@@ -62,7 +69,10 @@ export const EXCHANGE_BYTES = BODY_BYTES + 256 * 1024
 /** How long an attempt may take, unless its destination has a `timeout`. */
 export const REQUEST_TIMEOUT_MS = 600_000
 
-/** The generated method of a class that answers HTTP (docs/build/classes.md). Its call may have EXCHANGE_BYTES. */
+/**
+ * The generated method of a class that answers HTTP (docs/build/classes.md). Its call may have
+ * EXCHANGE_BYTES.
+ */
 export const HTTP_METHOD = 'http.onRequest'
 
 export function headerOf(headers: HeaderList, name: string): string | undefined {
@@ -72,7 +82,10 @@ export function headerOf(headers: HeaderList, name: string): string | undefined 
 /** TRACE is missing on purpose: its response would show the credentials. */
 export const REQUEST_METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']
 
-/** Checks what code in the sandbox, an import or another leader has given. @throws ModelError SEND_INVALID, VALUE_TOO_LARGE */
+/**
+ * Checks what code in the sandbox, an import or another leader has given.
+ * @throws ModelError SEND_INVALID, VALUE_TOO_LARGE
+ */
 export function requestContentOf(given: unknown): RequestContent {
   const { url, headers, body, key } = isPlainObject(given) ? given : ({} as Record<string, unknown>)
   const parsed = typeof url === 'string' && url.length <= URL_CHARACTERS ? URL.parse(url) : null

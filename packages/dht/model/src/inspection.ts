@@ -20,7 +20,10 @@ export function withoutFailureMessages<Version extends Failures>(version: Versio
   }
 }
 
-/** The version with numbers for the names of its timers, which a handler may have made of a state that `onGet` hides. */
+/**
+ * The version with numbers for the names of its timers, which a handler may have made of a state
+ * that `onGet` hides.
+ */
 export function withoutTimerNames(version: VersionSummary): VersionSummary {
   const { timers, timerFailures } = version
   const numbers = new Map<string, number>()
@@ -34,14 +37,17 @@ export function withoutTimerNames(version: VersionSummary): VersionSummary {
   }
 }
 
-/** Only how many sends wait. Their receivers and errors may show what the object keeps from its readers. */
+/**
+ * Only how many sends wait. Their receivers and errors may show what the object keeps from its
+ * readers.
+ */
 export function withoutSends({ size }: OutboxSummary): OutboxSummary {
   return { size, waiting: [], failed: [] }
 }
 
 /**
- * Two coordinators may store equal versions, as when both merge. Readers see only the latest, so only
- * that one is listed, unless their timers differ.
+ * Two coordinators may store equal versions, as when both merge. Readers see only the latest, so
+ * only that one is listed, unless their timers differ.
  */
 export function withoutEquals(versions: readonly Sibling[]): Sibling[] {
   const areEqual = (a: Sibling, b: Sibling): boolean =>

@@ -1,5 +1,6 @@
-// An instance of a class is an ordinary object under the key `CLASS/ID`. Its code is a stub that names a version of the class, and the hash of
-// that version's source. So records stay small, and storage, repair and export need to know nothing about classes.
+// An instance of a class is an ordinary object under the key `CLASS/ID`. Its code is a stub that
+// names a version of the class, and the hash of that version's source. So records stay small, and
+// storage, repair and export need to know nothing about classes.
 import { ModelError } from './errors.ts'
 import { type Key, parseKey, sha256 } from './key.ts'
 import type { Dot } from './record/version.ts'
@@ -13,15 +14,20 @@ export interface ClassVersion {
 
 /**
  * What a request does to an instance:
- * - `call`: the payload names a method. The instance is created or upgraded first, in the same event
+ * - `call`: the payload names a method. The instance is created or upgraded first, in the same
+ *   event
  * - `call-existing`: the same, but a call that would create the instance fails
- * - `visit`: as `call`, for a visitor who starts a workflow's run. The run recognizes visitors by this mode and by `call-existing`
+ * - `visit`: as `call`, for a visitor who starts a workflow's run. The run recognizes visitors by
+ *   this mode and by `call-existing`
  * - `upgrade`: only upgrades the instance
  * - `remove`: deletes the instance without asking its onDelete
  */
 export const INSTANCE_MODES = ['call', 'call-existing', 'upgrade', 'remove', 'visit'] as const
 
-/** The version of the class and the mode, in a request to an instance. The origin adds them, so they are not signed and may differ between attempts. */
+/**
+ * The version of the class and the mode, in a request to an instance. The origin adds them, so they
+ * are not signed and may differ between attempts.
+ */
 export interface InstanceTerms extends ClassVersion {
   readonly mode: (typeof INSTANCE_MODES)[number]
 }
@@ -29,7 +35,10 @@ export interface InstanceTerms extends ClassVersion {
 /** The placeholder version id (dot) in the reply of an instance that does not exist yet. */
 export const UNSTORED: Dot = { actor: '0'.repeat(16), counter: 1 }
 
-/** The largest source of a class in a cluster that strangers can join, in UTF-8 bytes. It fits into one plain value. */
+/**
+ * The largest source of a class in a cluster that strangers can join, in UTF-8 bytes. It fits into
+ * one plain value.
+ */
 export const CLASS_BYTES = 1024 * 1024
 
 /** The largest source of a class in a private cluster. */
@@ -55,7 +64,10 @@ export function instanceKey(name: string, id: string): Key {
   return parseKey(`${parseClassName(name)}/${parseKey(id)}`)
 }
 
-/** Whether a canary for this percentage of the instances includes the key. The first 32 bits of the key's hash put it into one of 100 buckets. */
+/**
+ * Whether a canary for this percentage of the instances includes the key. The first 32 bits of the
+ * key's hash put it into one of 100 buckets.
+ */
 export function isInShare(key: string, percent: number): boolean {
   return percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
 }
@@ -63,7 +75,10 @@ export function isInShare(key: string, percent: number): boolean {
 const STUB =
   /^throw 'version (\d{1,15}) of a class with the source ([0-9a-f]{64}) needs a newer Halley'$/
 
-/** The stub for a version of a class. It is a `throw` statement, because a node that predates classes runs the text as it is. */
+/**
+ * The stub for a version of a class. It is a `throw` statement, because a node that predates
+ * classes runs the text as it is.
+ */
 export function stubOf({ version, hash }: ClassVersion): string {
   return `throw 'version ${version} of a class with the source ${hash} needs a newer Halley'`
 }
@@ -72,7 +87,8 @@ export function stubOf({ version, hash }: ClassVersion): string {
 export function parseStub(source: string | undefined): ClassVersion | undefined {
   if (source === undefined) return undefined
   if (source === last?.source) {
-    // Each Raft group has its own copy of the text. Remember this copy, because only identical strings compare in constant time.
+    // Each Raft group has its own copy of the text. Remember this copy, because only identical
+    // strings compare in constant time.
     last.source = source
     return last.parsed
   }
@@ -82,5 +98,7 @@ export function parseStub(source: string | undefined): ClassVersion | undefined 
   return last.parsed
 }
 
-/** A one-entry cache: each step of a call asks again, and the next call is often of the same class. */
+/**
+ * A one-entry cache: each step of a call asks again, and the next call is often of the same class.
+ */
 let last: { source: string; readonly parsed: ClassVersion } | undefined

@@ -1,4 +1,5 @@
-// Keys: the names of objects. A key is any text without control characters, of at most KEY_BYTES bytes.
+// Keys: the names of objects. A key is any text without control characters, of at most KEY_BYTES
+// bytes.
 import { hash } from 'node:crypto'
 import { ModelError, unlessInvalid } from './errors.ts'
 import { KEY_BYTES } from './limits.ts'
@@ -10,7 +11,8 @@ const CONTROL = /[\u0000-\u001f\u007f]/
 
 /**
  * Checks a key.
- * @throws ModelError KEY_INVALID for an empty or over-long key, or one with a control character or a lone surrogate
+ * @throws ModelError KEY_INVALID for an empty or over-long key, or one with a control character or
+ *   a lone surrogate
  */
 export function parseKey(text: unknown): Key {
   if (typeof text !== 'string') throw invalid(`a key is text, not ${typeof text}`)
@@ -28,13 +30,22 @@ export function parseKey(text: unknown): Key {
   return text
 }
 
-/** Inside a node, the key of an ordered object begins with this character. No client's key has it, so the two key spaces cannot meet. */
+/**
+ * Inside a node, the key of an ordered object begins with this character. No client's key has it,
+ * so the two key spaces cannot meet.
+ */
 const ORDERED = '\u0001'
 
-/** Ordered keys with this prefix hold Halley's own data, such as classes. Clients can only export and import them. */
+/**
+ * Ordered keys with this prefix hold Halley's own data, such as classes. Clients can only export
+ * and import them.
+ */
 export const RESERVED_PREFIX = 'halley:'
 
-/** Keys with this prefix hold the swarms, policy, keys and feed of the BitTorrent trackers. Over HTTP they are for operators. */
+/**
+ * Keys with this prefix hold the swarms, policy, keys and feed of the BitTorrent trackers. Over
+ * HTTP they are for operators.
+ */
 export const TRACKER_PREFIX = `${RESERVED_PREFIX}tracker/`
 
 /** The always-writable objects of `node.topics`. The hash of their code follows. */
@@ -81,7 +92,10 @@ export function compareKeys(a: Key, b: Key): number {
   return a < b ? -1 : Number(a > b)
 }
 
-/** The inverse of `keyBytes`. A default TextDecoder would not do: it drops a leading byte order mark, which is part of the key. */
+/**
+ * The inverse of `keyBytes`. A default TextDecoder would not do: it drops a leading byte order
+ * mark, which is part of the key.
+ */
 export function keyFromBytes(bytes: Uint8Array): Key {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString()
 }

@@ -1,9 +1,11 @@
-// A login: a user who has signed in with the JWT of an identity provider, or whom an operator acts as. The node that received the request
-// (its origin) checks that, and vouches for the user to other nodes.
+// A login: a user who has signed in with the JWT of an identity provider, or whom an operator acts
+// as. The node that received the request (its origin) checks that, and vouches for the user to
+// other nodes.
 //
-// The coordinator, which runs the handlers, trusts the origin. In a private cluster that gives a node no new
-// power, because any of them can replace every object. On an open network the origin may be a stranger's, so
-// logins are refused. The JWT itself stays at the origin, so other nodes cannot use it elsewhere.
+// The coordinator, which runs the handlers, trusts the origin. In a private cluster that gives a
+// node no new power, because any of them can replace every object. On an open network the origin
+// may be a stranger's, so logins are refused. The JWT itself stays at the origin, so other nodes
+// cannot use it elsewhere.
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
 import { CLAIMS_BYTES, USER_BYTES } from './limits.ts'
@@ -21,7 +23,10 @@ export const UNTRUSTED_LOGIN: Failure = {
     'an open network takes no JWT, "actAs" or --user, because any node could claim any user. Sign the request with a key pair (the option "user"), or give the nodes a secret'
 }
 
-/** Whether a login may have this name. It must not look like a public key, because only a signature proves a user with a key pair. */
+/**
+ * Whether a login may have this name. It must not look like a public key, because only a signature
+ * proves a user with a key pair.
+ */
 export function isLoginName(user: string): boolean {
   return (
     user !== '' &&

@@ -1,6 +1,8 @@
-// What an ordered object sends: messages to other objects, and webhooks to the operator's destinations (docs/build/outbox.md). Each is called a
-// send, and so is the request of a workflow (http.ts).
-// The objects core collects them from handlers, and packages/ordered/order/src/outbox stores and delivers them.
+// What an ordered object sends: messages to other objects, and webhooks to the operator's
+// destinations (docs/build/outbox.md). Each is called a send, and so is the request of a workflow
+// (http.ts).
+// The objects core collects them from handlers, and packages/ordered/order/src/outbox stores and
+// delivers them.
 import type { Millis } from './time.ts'
 import { type EncodedValue, encodeValue } from './values/value.ts'
 
@@ -9,7 +11,10 @@ export const SEND_KINDS = ['message', 'webhook', 'request'] as const
 export interface Send {
   /** `message`: to another object. `webhook`: to a destination. `request`: a workflow's `fetch`. */
   readonly kind: (typeof SEND_KINDS)[number]
-  /** The key of the receiver as clients see it, the name of a destination, or the origin of a request's URL. */
+  /**
+   * The key of the receiver as clients see it, the name of a destination, or the origin of a
+   * request's URL.
+   */
   readonly to: string
   /** The method of the receiving object, or the HTTP method. */
   readonly method: string
@@ -19,7 +24,10 @@ export interface Send {
   readonly context?: EncodedValue | undefined
   /** A webhook is given up after this many attempts. */
   readonly attempts?: number | undefined
-  /** An abort is not sent, but closes the sender's requests with this context, or all of them if it has none. */
+  /**
+   * An abort is not sent, but closes the sender's requests with this context, or all of them if it
+   * has none.
+   */
   readonly isAbort?: true
 }
 
@@ -44,27 +52,39 @@ export interface Sending {
   readonly allowance: number
 }
 
-/** Turns a get into the event that delivers a message, or the answer to a send. Such a get never leaves the node. */
+/**
+ * Turns a get into the event that delivers a message, or the answer to a send. Such a get never
+ * leaves the node.
+ */
 export interface Mail {
   readonly event: 'message' | 'answer'
   /** For onMessage or onAnswer. */
   readonly argument: EncodedValue
   /** How many sends the event may cause, directly or through others. */
   readonly allowance: number
-  /** For an answer: the incarnation id of the sender. An object that was deleted and created again has another one, and gets no answer. */
+  /**
+   * For an answer: the incarnation id of the sender. An object that was deleted and created again
+   * has another one, and gets no answer.
+   */
   readonly born?: string
 }
 
 /**
- * The sends that one request or tick may cause, directly or through others. An event divides what is left among its sends, so a loop ends
- * however it branches.
+ * The sends that one request or tick may cause, directly or through others. An event divides what
+ * is left among its sends, so a loop ends however it branches.
  */
 export const SEND_ALLOWANCE = 10_000
 
-/** The maximum number of sends by all handlers of one event. Their position in the event is one byte of their serial number. */
+/**
+ * The maximum number of sends by all handlers of one event. Their position in the event is one byte
+ * of their serial number.
+ */
 export const EVENT_SENDS = 256
 
-/** The size limit for each of these: the arguments or the body of a send, its context, and its answer. */
+/**
+ * The size limit for each of these: the arguments or the body of a send, its context, and its
+ * answer.
+ */
 export const SEND_BYTES = 64 * 1024
 
 /** The longest name of a method, and the longest path of a webhook. */
@@ -74,7 +94,10 @@ export const PATH_CHARACTERS = 2_048
 /** With the backoff of the outbox, these attempts take three days. */
 export const WEBHOOK_ATTEMPTS = 440
 
-/** For each destination of webhooks, the classes that may use it. `*` stands for all ordered objects. */
+/**
+ * For each destination of webhooks, the classes that may use it. `*` stands for all ordered
+ * objects.
+ */
 export type DestinationUsers = Readonly<Record<string, readonly string[]>>
 
 /** The class of a sender. An object that only has the key of an instance has none. */
@@ -92,7 +115,8 @@ export function mayUse(
 }
 
 /**
- * Checks that the value can be a part of the argument of onAnswer, where it is nested one level deeper.
+ * Checks that the value can be a part of the argument of onAnswer, where it is nested one level
+ * deeper.
  * @throws ModelError VALUE_INVALID, VALUE_TOO_LARGE
  */
 export function checkAnswer(value: unknown): void {

@@ -1,8 +1,9 @@
 // The member records of the ring (docs/operate/layout.md), which nodes exchange by gossip.
 //
-// Each change to a member creates a new record. Of two records for the same member, every node keeps the later one: the one with the higher
-// stamp; if the stamps are equal, the one with the status `left`; otherwise the greater text. So all nodes converge on the same records,
-// whatever the order of gossip.
+// Each change to a member creates a new record. Of two records for the same member, every node
+// keeps the later one: the one with the higher stamp; if the stamps are equal, the one with the
+// status `left`; otherwise the greater text. So all nodes converge on the same records, whatever
+// the order of gossip.
 import type { NodeId } from './request.ts'
 
 /** A member has left only if it or an operator said so. A member that is down is still `joined`. */
@@ -11,9 +12,14 @@ export type MemberStatus = 'joined' | 'left'
 export interface Member {
   readonly id: NodeId
   readonly status: MemberStatus
-  /** The record's version. The member increments it itself; so does another node at which an operator removes the member. */
+  /**
+   * The record's version. The member increments it itself; so does another node at which an
+   * operator removes the member.
+   */
   readonly stamp: number
-  /** The member's share of the keys compared with other members: an integer from 1 to MEMBER_WEIGHT. */
+  /**
+   * The member's share of the keys compared with other members: an integer from 1 to MEMBER_WEIGHT.
+   */
   readonly weight: number
   /** The failure domain, such as a rack, a room or a datacenter. */
   readonly zone?: string

@@ -1,6 +1,6 @@
-// The messages between nodes. Most are RPCs: a request has an id, and its answer has the same id. A key's homes are its N replicas, its
-// coordinator is the node that runs its handlers, and a request's origin is the node that the client asked. wire/message.ts has the
-// encoding.
+// The messages between nodes. Most are RPCs: a request has an id, and its answer has the same id. A
+// key's homes are its N replicas, its coordinator is the node that runs its handlers, and a
+// request's origin is the node that the client asked. wire/message.ts has the encoding.
 import type { Coordinate } from './coordinate.ts'
 import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'
@@ -32,34 +32,45 @@ export type Message = { readonly id: MessageId } & MessageContent
 
 type MessageContent =
   /**
-   * A client's request, sent to the coordinator. The caller is the node that sends it, which the connection proves.
+   * A client's request, sent to the coordinator. The caller is the node that sends it, which the
+   * connection proves.
    *
-   * `knows`: the writes of the object that the sender has stored. If the coordinator has them all, it need not read the copy there.
+   * `knows`: the writes of the object that the sender has stored. If the coordinator has them all,
+   * it need not read the copy there.
    */
   | {
       readonly type: 'request'
       readonly request: ClientRequest
       readonly caller: Caller
       readonly knows?: CausalHistory
-      /** `checked`: the origin compares the response with a second copy, so the coordinator may read only its own (request-path/src/request/plan.ts). */
+      /**
+       * `checked`: the origin compares the response with a second copy, so the coordinator may read
+       * only its own (request-path/src/request/plan.ts).
+       */
       readonly via?: 'checked'
     }
   | { readonly type: 'response'; readonly response: ClientResponse }
   /**
-   * The coordinator of `request` is about to supersede versions that the client has not seen. It asks the request's origin for permission.
-   * Answered by `confirmed`, or by `failed` if the origin has asked another coordinator in the meantime.
+   * The coordinator of `request` is about to supersede versions that the client has not seen. It
+   * asks the request's origin for permission. Answered by `confirmed`, or by `failed` if the origin
+   * has asked another coordinator in the meantime.
    */
   | { readonly type: 'confirm'; readonly request: MessageId }
   | { readonly type: 'confirmed' }
   /**
-   * A coordinator borrows the node's lock of the key (packages/dht/request-path/src/request/locks.ts). Answered by `confirmed` once it has the lock, or
-   * by `failed`.
+   * A coordinator borrows the node's lock of the key
+   * (packages/dht/request-path/src/request/locks.ts). Answered by `confirmed` once it has the lock,
+   * or by `failed`.
    */
   | { readonly type: 'lock'; readonly key: Key }
-  /** Ends the `lock` with the same id, whether it was granted or not. There is no answer to this message. */
+  /**
+   * Ends the `lock` with the same id, whether it was granted or not. There is no answer to this
+   * message.
+   */
   | { readonly type: 'unlock'; readonly key: Key }
   /**
-   * An object answers a client of the receiving node later, with the capability of an earlier request. There is no answer to this message.
+   * An object answers a client of the receiving node later, with the capability of an earlier
+   * request. There is no answer to this message.
    */
   | {
       readonly type: 'reply'
@@ -68,10 +79,12 @@ type MessageContent =
       readonly data: EncodedValue
     }
   /**
-   * A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first.
+   * A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients
+   * are served first.
    *
-   * `knows`: the writes of the reader's own copy. If the other copy has the same, the answer is `same` instead of `record`.
-   * `brief`: the reader gets the object from another node, so the answer may be `history`.
+   * `knows`: the writes of the reader's own copy. If the other copy has the same, the answer is
+   * `same` instead of `record`. `brief`: the reader gets the object from another node, so the
+   * answer may be `history`.
    */
   | {
       readonly type: 'read'
@@ -91,7 +104,10 @@ type MessageContent =
       /** The node became a home before its neighbours held any copy. Never together with `full`. */
       readonly early?: true
     }
-  /** A copy is written, repaired, or handed over to its home. `hint`: the receiver keeps the copy for this home, which is down. */
+  /**
+   * A copy is written, repaired, or handed over to its home. `hint`: the receiver keeps the copy
+   * for this home, which is down.
+   */
   | {
       readonly type: 'write'
       readonly key: Key
@@ -105,11 +121,15 @@ type MessageContent =
   | { readonly type: 'failed'; readonly failure: Failure }
   /** Checks that a node is alive. See also TIMED_PING. */
   | { readonly type: 'ping' }
-  /** `coordinates`: the network coordinate of the node that answers (coordinate.ts). `wall`: the time of its wall clock. */
+  /**
+   * `coordinates`: the network coordinate of the node that answers (coordinate.ts). `wall`: the
+   * time of its wall clock.
+   */
   | { readonly type: 'pong'; readonly coordinates?: Coordinate; readonly wall?: Millis }
   /**
-   * Compares what two members know of the ring. Each member sends this to another one once a second. The digest has a hash for each group
-   * of members. `partitions` is a constant of the ring: a node with another number belongs to another ring.
+   * Compares what two members know of the ring. Each member sends this to another one once a
+   * second. The digest has a hash for each group of members. `partitions` is a constant of the
+   * ring: a node with another number belongs to another ring.
    */
   | { readonly type: 'gossip'; readonly partitions: number; readonly digest: Uint8Array }
   /** The members in the groups that differ. */
@@ -122,8 +142,9 @@ type MessageContent =
   /** Members that the other node lacks. It follows a `gossiped`, and there is no answer to it. */
   | { readonly type: 'members'; readonly partitions: number; readonly members: readonly Member[] }
   /**
-   * Anti-entropy: compares the copies of two nodes, for objects with N = `n`. `sums` has SUM_BYTES for each region. Answered by `sums`, or
-   * by `failed` if the receiver has not computed its own sums yet.
+   * Anti-entropy: compares the copies of two nodes, for objects with N = `n`. `sums` has SUM_BYTES
+   * for each region. Answered by `sums`, or by `failed` if the receiver has not computed its own
+   * sums yet.
    */
   | {
       readonly type: 'compare'
@@ -131,16 +152,25 @@ type MessageContent =
       readonly regions: readonly Region[]
       readonly sums: Uint8Array
     }
-  /** For each region: no bytes if the sums are equal, otherwise the sums of its parts. `fetches`: the node lacks many copies, and will fetch them itself. */
+  /**
+   * For each region: no bytes if the sums are equal, otherwise the sums of its parts. `fetches`:
+   * the node lacks many copies, and will fetch them itself.
+   */
   | { readonly type: 'sums'; readonly parts: readonly Uint8Array[]; readonly fetches?: true }
-  /** Asks for the keys in these regions, in the order of their positions, starting after the key `after`. Answered by `listing`. */
+  /**
+   * Asks for the keys in these regions, in the order of their positions, starting after the key
+   * `after`. Answered by `listing`.
+   */
   | {
       readonly type: 'list'
       readonly n: number
       readonly regions: readonly Region[]
       readonly after?: Key
     }
-  /** The keys, and for each the digest of its record, which has 8 bytes. `more`: further keys follow the last one. */
+  /**
+   * The keys, and for each the digest of its record, which has 8 bytes. `more`: further keys follow
+   * the last one.
+   */
   | {
       readonly type: 'listing'
       readonly keys: readonly Key[]
@@ -150,36 +180,50 @@ type MessageContent =
       readonly sizes?: readonly number[]
     }
   /**
-   * Asks a node that is not a home of the object to keep a copy for `forMs`. The copy has about `bytes` bytes, and follows in a `write` if
-   * the node does not have it. Answered by `leased` or `failed`.
+   * Asks a node that is not a home of the object to keep a copy for `forMs`. The copy has about
+   * `bytes` bytes, and follows in a `write` if the node does not have it. Answered by `leased` or
+   * `failed`.
    */
   | { readonly type: 'lease'; readonly key: Key; readonly forMs: Millis; readonly bytes: number }
-  /** The node accepts the lease. `digest`: the `contentDigest` of its current copy, or no bytes if it has none. */
+  /**
+   * The node accepts the lease. `digest`: the `contentDigest` of its current copy, or no bytes if
+   * it has none.
+   */
   | { readonly type: 'leased'; readonly digest: Uint8Array }
   /**
-   * Tracing: the next RPC with the same id belongs to the client request named `request` in the logs. There is no answer to this message.
+   * Tracing: the next RPC with the same id belongs to the client request named `request` in the
+   * logs. There is no answer to this message.
    */
   | { readonly type: 'traced'; readonly request: string }
-  /** Subscribes, for `forMs`, to changes of the node's durable copy of the key. Answered by `present`, as is each change. */
+  /**
+   * Subscribes, for `forMs`, to changes of the node's durable copy of the key. Answered by
+   * `present`, as is each change.
+   */
   | { readonly type: 'watch'; readonly key: Key; readonly forMs: Millis }
   /**
-   * A summary of a node's copy (see CopySummary). It has the id of the latest `watch`. The node that coordinated the change may add the
-   * copy.
+   * A summary of a node's copy (see CopySummary). It has the id of the latest `watch`. The node
+   * that coordinated the change may add the copy.
    */
   | ({
       readonly type: 'present'
       readonly key: Key
       readonly record?: ObjectRecord
     } & CopySummary)
-  /** Asks for the copies of many keys. Answered by `records`, or by `failed` unless the sender may export. */
+  /**
+   * Asks for the copies of many keys. Answered by `records`, or by `failed` unless the sender may
+   * export.
+   */
   | { readonly type: 'read-many'; readonly keys: readonly Key[] }
-  /** The copies of the first keys, with their sources. An empty record says nothing about its key. */
+  /**
+   * The copies of the first keys, with their sources. An empty record says nothing about its key.
+   */
   | { readonly type: 'records'; readonly records: readonly ObjectRecord[] }
   /** Asks which versions of the key a node has durably. Answered by `known`. */
   | { readonly type: 'versions'; readonly n: number; readonly key: Key }
   /**
-   * `home`: the node that answers considers itself one of the `n` homes, and will not drop its copy. `since`: when its database was
-   * created. If that was recently, the node's lack of a version proves nothing.
+   * `home`: the node that answers considers itself one of the `n` homes, and will not drop its
+   * copy. `since`: when its database was created. If that was recently, the node's lack of a
+   * version proves nothing.
    */
   | {
       readonly type: 'known'
@@ -189,8 +233,9 @@ type MessageContent =
       readonly dots: readonly Dot[]
     }
   /**
-   * Asks a home whether these copies may shrink to tombstones, or be purged. `digests` has 8 bytes for each. With `isAgreed`, all
-   * homes have said yes, and the receiver does it. Answered by `ended`.
+   * Asks a home whether these copies may shrink to tombstones, or be purged. `digests` has 8 bytes
+   * for each. With `isAgreed`, all homes have said yes, and the receiver does it. Answered by
+   * `ended`.
    */
   | {
       readonly type: 'end'
@@ -202,13 +247,24 @@ type MessageContent =
     }
   /** For each key: whether the home agrees. */
   | { readonly type: 'ended'; readonly agrees: readonly boolean[] }
-  /** Notes about the groups of ordered objects. Only packages/ordered/order reads the body. The id is 0. */
+  /**
+   * Notes about the groups of ordered objects. Only packages/ordered/order reads the body. The id
+   * is 0.
+   */
   | { readonly type: 'ordered'; readonly body: Uint8Array }
-  /** The sender has this revision of the catalog of classes. The receiver reads the catalog if its own is older. No answer. */
+  /**
+   * The sender has this revision of the catalog of classes. The receiver reads the catalog if its
+   * own is older. No answer.
+   */
   | { readonly type: 'catalog'; readonly revision: number }
-  /** Asks for the logs or counts of a class, and answers that. Only ordered/classes/src/activity reads the body. */
+  /**
+   * Asks for the logs or counts of a class, and answers that. Only ordered/classes/src/activity
+   * reads the body.
+   */
   | { readonly type: 'inquiry' | 'report'; readonly body: Uint8Array }
-  /** Asks the sender of a copy for a source that it has omitted. Answered by `source`. The id is 0. */
+  /**
+   * Asks the sender of a copy for a source that it has omitted. Answered by `source`. The id is 0.
+   */
   | { readonly type: 'fetch'; readonly hash: string }
   /** Without `source` if the node no longer has it. */
   | { readonly type: 'source'; readonly hash: string; readonly source?: string }

@@ -1,8 +1,9 @@
-// Finds what new code has misspelt: the name of a handler, or an option of a call. Either would be ignored,
-// so that `onget` would show the whole state. Stored code is never checked, because it has to keep running.
+// Finds what new code has misspelt: the name of a handler, or an option of a call. Either would be
+// ignored, so that `onget` would show the whole state. Stored code is never checked, because it has
+// to keep running.
 //
-// The options are read from the text, so only those of an object literal are seen. The sandbox checks
-// the others when the call runs (sandbox/src/guest/bootstrap/options.js).
+// The options are read from the text, so only those of an object literal are seen. The sandbox
+// checks the others when the call runs (sandbox/src/guest/bootstrap/options.js).
 import type { Failure } from './failure.ts'
 import { editDistance, HANDLERS, unknownName } from './spelling.ts'
 
@@ -11,7 +12,10 @@ const RESERVED = [...HANDLERS, 'onJoin', 'onLeave', 'onRequest', 'onValidate']
 
 export const REPLICATION_OPTIONS = ['n', 'r', 'w', 'lifetime', 'every']
 
-/** `position` is the index of the argument with the options. A bundler may rename `comet` to `comet2`. */
+/**
+ * `position` is the index of the argument with the options. A bundler may rename `comet` to
+ * `comet2`.
+ */
 const CALLS = [
   {
     owner: 'comet.setTimer()',
@@ -43,7 +47,9 @@ const CALLS = [
 const MAX_CALLS = 64
 const CALL_CHARACTERS = 512
 
-/** A comment, a string, a word, or any other character. An open comment or string takes the rest. */
+/**
+ * A comment, a string, a word, or any other character. An open comment or string takes the rest.
+ */
 const TOKEN = /\/\/.*|\/\*[\s\S]*?(?:\*\/|$)|(['"`])(?:\\[\s\S]|(?!\1)[^\\])*\1?|[\w$]+|\S/g
 
 /** Why new code is refused. @param methods the names of its methods */
@@ -53,8 +59,9 @@ export function misspeltCode(source: string, methods: readonly string[]): Failur
 }
 
 /**
- * A name is a misspelt handler if, apart from case and underscores, it has the handler's first three letters
- * and at most one typo. So `onGte` is one, but `onSet` is not. A name such as `_onGet` is always a helper's.
+ * A name is a misspelt handler if, apart from case and underscores, it has the handler's first
+ * three letters and at most one typo. So `onGte` is one, but `onSet` is not. A name such as
+ * `_onGet` is always a helper's.
  */
 export function misspeltHandler(name: string): string | undefined {
   if (RESERVED.includes(name) || name.startsWith('_')) return undefined
@@ -90,7 +97,10 @@ function isQuotedOrComment(source: string, index: number): boolean {
   return isOpenInLine || before.lastIndexOf('/*') > before.lastIndexOf('*/')
 }
 
-/** The keys of an object literal that is the argument at `position`. @param text begins with the first argument */
+/**
+ * The keys of an object literal that is the argument at `position`.
+ * @param text begins with the first argument
+ */
 function keysOfArgument(text: string, position: number): string[] {
   const tokens = (text.match(TOKEN) ?? []).filter((token) => !/^\/[/*]/.test(token))
   const keys: string[] = []

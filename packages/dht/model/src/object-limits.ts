@@ -1,13 +1,15 @@
 // The configurable limits of objects with code, and the sandbox limits derived from them.
 //
-// Code from strangers has the small limits of the Comet paper. Code that an operator has deployed has limits that suit a server. A limit that the operator
-// sets applies to both.
+// Code from strangers has the small limits of the Comet paper. Code that an operator has deployed
+// has limits that suit a server. A limit that the operator sets applies to both.
 //
-// Loading code has limits of its own, which no setting changes. They go by the code: the sandbox's defaults for a file of up to 64 KiB
-// (CODE_BYTES), BUNDLE_LIMITS for a bundle of that size, LARGE_CODE_LIMITS up to 1 MiB, and DEPLOYED_CODE_LIMITS for deployed code.
+// Loading code has limits of its own, which no setting changes. They go by the code: the sandbox's
+// defaults for a file of up to 64 KiB (CODE_BYTES), BUNDLE_LIMITS for a bundle of that size,
+// LARGE_CODE_LIMITS up to 1 MiB, and DEPLOYED_CODE_LIMITS for deployed code.
 //
-// The coordinator of an event applies its own limits. Every node stores, sends and loads objects up to the highest possible limits. So an
-// object that one node has accepted stays usable at all others, even after a limit is lowered.
+// The coordinator of an event applies its own limits. Every node stores, sends and loads objects up
+// to the highest possible limits. So an object that one node has accepted stays usable at all
+// others, even after a limit is lowered.
 import { CLASS_LIMITS, type ClassLimits, classLimitsOf, isBundle } from './bundle.ts'
 import { LruMap } from './collections/lru-map.ts'
 import type { Failure } from './failure.ts'
@@ -15,11 +17,20 @@ import { CLASS_BYTES, DEPLOYED_CLASS_BYTES } from './instance.ts'
 import { CODE_BYTES, VALUE_BYTES } from './limits.ts'
 
 export interface ObjectLimits {
-  /** Bytecode instructions of a handler in one event, at most 200,000,000. Default: 100,000, and the maximum for deployed code. */
+  /**
+   * Bytecode instructions of a handler in one event, at most 200,000,000. Default: 100,000, and the
+   * maximum for deployed code.
+   */
   readonly instructions: number
-  /** Bytes that a handler may allocate in one event, at most 64,000,000. Default: 100,000, and the maximum for deployed code. */
+  /**
+   * Bytes that a handler may allocate in one event, at most 64,000,000. Default: 100,000, and the
+   * maximum for deployed code.
+   */
   readonly memoryBytes: number
-  /** Encoded bytes of an object's state, of `local` and of a reply, each, at most 1 MiB. Default: 102,400, and the maximum for deployed code. */
+  /**
+   * Encoded bytes of an object's state, of `local` and of a reply, each, at most 1 MiB. Default:
+   * 102,400, and the maximum for deployed code.
+   */
   readonly stateBytes: number
   /** UTF-8 bytes of an object's code, at most 1 MiB, which is the default. */
   readonly codeBytes: number
@@ -39,13 +50,14 @@ export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
   memoryBytes: 64_000_000,
   // The limit of a value without code, which fits into records and frames.
   stateBytes: 1_048_576,
-  // At this size, three concurrent versions of an object with a usual state still fit into a record.
+  // At this size, three concurrent versions of an object with a usual state still fit into a
+  // record.
   codeBytes: CLASS_BYTES
 }
 
 /**
- * The limits of the sandbox for handlers. Steps grow with instructions and with memory, because otherwise the step limit would be reached
- * first.
+ * The limits of the sandbox for handlers. Steps grow with instructions and with memory, because
+ * otherwise the step limit would be reached first.
  */
 export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectLimits) {
   const steps = Math.min(MAX_STEPS, Math.max(2_000_000, 20 * instructions, 2 * memoryBytes))
@@ -54,18 +66,27 @@ export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectL
   return { instructions, steps, memoryBytes, stateBytes, wallClockMs }
 }
 
-/** About two seconds. A plain loop takes up to two steps for each instruction, and so runs out of instructions first. */
+/**
+ * About two seconds. A plain loop takes up to two steps for each instruction, and so runs out of
+ * instructions first.
+ */
 const MAX_STEPS = 420_000_000
 
-/** The limits of the sandbox for deployed code, which may also be larger, take longer to load, and recurse more deeply. */
+/**
+ * The limits of the sandbox for deployed code, which may also be larger, take longer to load, and
+ * recurse more deeply.
+ */
 export function deployedSandboxLimits(limits: ObjectLimits) {
   return { ...sandboxLimits(limits), ...DEPLOYED_CODE_LIMITS }
 }
 
-/** A private cluster's classes may have 4 MiB, so these are four times LARGE_CODE_LIMITS, with a handler's instructions. Some 5,000 nested calls. */
+/**
+ * A private cluster's classes may have 4 MiB, so these are four times LARGE_CODE_LIMITS, with a
+ * handler's instructions. Some 5,000 nested calls.
+ */
 const DEPLOYED_CODE_LIMITS = {
-  // The extra CODE_BYTES are for the current upgrade code, which a node adds to a stored bundle that lacks
-  // it.
+  // The extra CODE_BYTES are for the current upgrade code, which a node adds to a stored bundle
+  // that lacks it.
   sourceBytes: DEPLOYED_CLASS_BYTES + CODE_BYTES,
   loadInstructions: 200_000_000,
   loadSteps: 400_000_000,
@@ -81,13 +102,17 @@ export function lowerLimits(limits: ObjectLimits, own: ClassLimits | undefined):
   return lowered
 }
 
-/** The limits of the sandbox that a deployed class has lowered, if any. The same limits give the same frozen object. */
+/**
+ * The limits of the sandbox that a deployed class has lowered, if any. The same limits give the
+ * same frozen object.
+ */
 export function loweredSandboxLimits(source: string): ReturnType<typeof sandboxLimits> | undefined {
   const own = classLimitsOf(source)
   if (own === undefined) return undefined
   const name = JSON.stringify(own)
   const lowered = lowerLimits(HIGHEST_OBJECT_LIMITS, own)
-  // A class lowers its instructions to limit its CPU time, so its memory limit must not raise its step limit.
+  // A class lowers its instructions to limit its CPU time, so its memory limit must not raise its
+  // step limit.
   const { steps } = sandboxLimits({ ...lowered, memoryBytes: 0 })
   const limits = LOWERED.get(name) ?? Object.freeze({ ...sandboxLimits(lowered), steps })
   LOWERED.set(name, limits)
@@ -133,7 +158,10 @@ export function codeTooLarge(
   return { code: 'CODE_TOO_LARGE', message, details: { used, allowed } }
 }
 
-/** The limits of the sandbox for loading a small bundle: four times the sandbox's defaults. They depend on no setting, so stored code always loads. */
+/**
+ * The limits of the sandbox for loading a small bundle: four times the sandbox's defaults. They
+ * depend on no setting, so stored code always loads.
+ */
 const BUNDLE_LIMITS = Object.freeze({
   sourceBytes: HIGHEST_OBJECT_LIMITS.codeBytes,
   loadInstructions: 400_000,
@@ -141,7 +169,10 @@ const BUNDLE_LIMITS = Object.freeze({
   loadMemoryBytes: 4_000_000
 })
 
-/** The limits for code of more than 64 KiB. zod takes 40 steps and 7 bytes of heap per byte, and code of tiny functions over twice as much. */
+/**
+ * The limits for code of more than 64 KiB. zod takes 40 steps and 7 bytes of heap per byte, and
+ * code of tiny functions over twice as much.
+ */
 const LARGE_CODE_LIMITS = Object.freeze({
   sourceBytes: CLASS_BYTES,
   loadInstructions: 10_000_000,

@@ -1,7 +1,9 @@
-// The options of a node, each in one row. The flags of `halley start` and their help, the checks of createNode, its declarations and
-// the site's page of options all come from these tables. To add an option, add a row and run `npm run interfaces`.
+// The options of a node, each in one row. The flags of `halley start` and their help, the checks of
+// createNode, its declarations and the site's page of options all come from these tables. To add an
+// option, add a row and run `npm run interfaces`.
 //
-// The tables are in the model because the command line reads them without loading the network or the disk.
+// The tables are in the model because the command line reads them without loading the network or
+// the disk.
 import { MEMBER_WEIGHT, REPLICAS, TTL_MS } from './limits.ts'
 import { OUTAGE_MS, STAND_IN_MS } from './neighbour-times.ts'
 import { HIGHEST_OBJECT_LIMITS, OBJECT_LIMITS, type ObjectLimits } from './object-limits.ts'
@@ -273,7 +275,10 @@ export const LIMIT_OPTIONS = {
 const CPU_PER_MINUTE: Bounds = [1, 64 * 60_000]
 const DISK_BYTES: Bounds = [1, 999_999_999_999_999]
 
-/** The part of createNode's `tuning` that has flags. The ranges apply to the flags; the library takes any integer from 1, or from 0 with `mayBeZero`. */
+/**
+ * The part of createNode's `tuning` that has flags. The ranges apply to the flags; the library
+ * takes any integer from 1, or from 0 with `mayBeZero`.
+ */
 export const TUNING_OPTIONS = {
   orderedGroups: {
     flag: '--groups <number>',
@@ -382,7 +387,10 @@ export const TUNING_OPTIONS = {
   }
 } as const satisfies OptionTable
 
-/** Checks a value against a numeric or choice option. Returns a description of the allowed values if it is invalid. */
+/**
+ * Checks a value against a numeric or choice option. Returns a description of the allowed values if
+ * it is invalid.
+ */
 export function optionFault(name: string, row: OptionRow, value: unknown): string | undefined {
   if (row.type === 'choice' && !row.choices.includes(value as string))
     return `${name} is "${String(value)}"; it must be ${row.choices.join(' or ')}`

@@ -1,4 +1,5 @@
-// What a request says about owners (record/ownership.ts): the owner's claim, and the owner that a reader demands.
+// What a request says about owners (record/ownership.ts): the owner's claim, and the owner that a
+// reader demands.
 import { isPublicKey, isWeakKey } from './entries.ts'
 import { ModelError } from './errors.ts'
 import { PLAIN_VALUE_BYTES } from './limits.ts'
@@ -20,8 +21,9 @@ export function createsOwned(request: AnyRequest): boolean {
 }
 
 /**
- * The conditions under which nodes serve the request. An owner's put implies `ifAbsent`. That is not written into the request, because a
- * user's proof covers the conditions as the client gave them.
+ * The conditions under which nodes serve the request. An owner's put implies `ifAbsent`. That is
+ * not written into the request, because a user's proof covers the conditions as the client gave
+ * them.
  */
 export function conditionsOf(request: AnyRequest): Conditions | undefined {
   const { conditions } = request as PutRequest

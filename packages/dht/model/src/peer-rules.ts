@@ -1,25 +1,39 @@
-// How far a node trusts its peers with copies. The rules follow from how it was started (packages/interfaces/library/src/start/options.ts):
+// How far a node trusts its peers with copies. The rules follow from how it was started
+// (packages/interfaces/library/src/start/options.ts):
 //
 //   the node                                   limitsCopies   isOpenNetwork
 //   requires a secret                          no             no
 //   has none, but stays on loopback            yes            no
 //   has none, and strangers can reach it       yes            yes
 //
-// Strangers also reach a node on loopback through its peers. So it moves to the last row when it meets a node that they can reach
-// (network/src/cluster/own-greeting.ts). Read `isOpenNetwork` at each use, and keep no copy.
+// Strangers also reach a node on loopback through its peers. So it moves to the last row when it
+// meets a node that they can reach (network/src/cluster/own-greeting.ts). Read `isOpenNetwork` at
+// each use, and keep no copy.
 import type { NodeId } from './request.ts'
 
-/** An option of `createNode` for the lab, and not public: a node without a secret is in the last row even on loopback. */
+/**
+ * An option of `createNode` for the lab, and not public: a node without a secret is in the last row
+ * even on loopback.
+ */
 export const OPEN_ON_LOOPBACK = Symbol('open on loopback')
 
 export interface PeerRules {
-  /** Copies from peers are accepted only for keys that this node should hold, and within its storage limits. */
+  /**
+   * Copies from peers are accepted only for keys that this node should hold, and within its storage
+   * limits.
+   */
   readonly limitsCopies?: boolean
-  /** Strangers can run nodes, so only the homes of a copy may list, read and replace it. Other nodes are assumed to do the same. */
+  /**
+   * Strangers can run nodes, so only the homes of a copy may list, read and replace it. Other nodes
+   * are assumed to do the same.
+   */
   readonly isOpenNetwork?: boolean
   /** These nodes may list, read and replace all copies nevertheless. `*` stands for all nodes. */
   readonly exporters?: readonly NodeId[]
-  /** These nodes may read the entries of all indexes, and get no other right. `*` stands for all nodes. */
+  /**
+   * These nodes may read the entries of all indexes, and get no other right. `*` stands for all
+   * nodes.
+   */
   readonly queriers?: readonly NodeId[]
 }
 

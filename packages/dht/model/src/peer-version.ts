@@ -1,13 +1,18 @@
-// The version that a node announces to a peer when they connect: its release, and its protocol level.
+// The version that a node announces to a peer when they connect: its release, and its protocol
+// level.
 //
 //   halley/VERSION forms/LEVEL
 //
-// A release raises the level if it adds formats of messages or records (packages/dht/model/wire.md, "New
-// forms"). A node works with its own release and the one before, and refuses peers below OLDEST_PEER.
+// A release raises the level if it adds formats of messages or records (packages/dht/model/wire.md,
+// "New forms"). A node works with its own release and the one before, and refuses peers below
+// OLDEST_PEER.
 
 export interface PeerVersion {
   readonly version: string
-  /** The protocol level. It is called `forms` in the announcement, and in a node's status, which contains this object. */
+  /**
+   * The protocol level. It is called `forms` in the announcement, and in a node's status, which
+   * contains this object.
+   */
   readonly forms: number
 }
 
@@ -25,7 +30,9 @@ export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_LEVEL }
 }
 
-/** Why a node that announces this text is refused, and what to do. Undefined if it is not too old. */
+/**
+ * Why a node that announces this text is refused, and what to do. Undefined if it is not too old.
+ */
 export function whyOutdated(announced: string): string | undefined {
   const { version, forms } = parsePeerVersion(announced)
   if (forms >= OLDEST_PEER.forms) return undefined

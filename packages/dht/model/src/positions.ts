@@ -1,13 +1,17 @@
-// Positions of keys in the key space, and names for parts of that space. The position of a key is the SHA-256 of its UTF-8 bytes.
+// Positions of keys in the key space, and names for parts of that space. The position of a key is
+// the SHA-256 of its UTF-8 bytes.
 //
 //   position   the first 64 bits are enough to sort keys and to tell them apart
-//   region     all positions that begin with the same bits, written as one number: a leading 1, then those bits
+//   region     all positions that begin with the same bits, written as one number: a leading 1,
+//              then those bits
 //   range      all positions that begin with the same bits, with the nodes that hold the keys there
 import { hash } from 'node:crypto'
 import type { Key } from './key.ts'
 import type { NodeId } from './request.ts'
 
-/** 64 bits as two unsigned halves. A JavaScript number cannot hold 64 bits, and a bigint is slow. */
+/**
+ * 64 bits as two unsigned halves. A JavaScript number cannot hold 64 bits, and a bigint is slow.
+ */
 export interface Bits64 {
   readonly high: number
   readonly low: number
@@ -22,7 +26,10 @@ export function positionOf(key: Key): Bits64 {
 /** A one-entry cache: a write asks several times for the position of its key. */
 let last = { key: '', position: hashBits('') }
 
-/** The first 64 bits of SHA-256. Node returns a digest as text three times faster than as bytes, with one character for each byte. */
+/**
+ * The first 64 bits of SHA-256. Node returns a digest as text three times faster than as bytes,
+ * with one character for each byte.
+ */
 export function hashBits(text: string): Bits64 {
   const digest = hash('sha256', text, 'binary')
   return { high: wordAt(digest, 0), low: wordAt(digest, 4) }
@@ -63,11 +70,20 @@ export interface Neighbour {
   readonly id: NodeId
   /** 32 bytes, which nobody may change. */
   readonly position: Uint8Array
-  /** The name of the machine, which nodes that fail together share. Absent: the node has a machine to itself. */
+  /**
+   * The name of the machine, which nodes that fail together share. Absent: the node has a machine
+   * to itself.
+   */
   readonly machine?: string
-  /** When the two nodes met, this one held no copy, or said `isLate` (membership/src/overlay/standing.ts). */
+  /**
+   * When the two nodes met, this one held no copy, or said `isLate`
+   * (membership/src/overlay/standing.ts).
+   */
   readonly metAs?: 'empty' | 'late' | undefined
-  /** The node has answered datagrams, but was never connected. So it does not know the one that has asked. */
+  /**
+   * The node has answered datagrams, but was never connected. So it does not know the one that has
+   * asked.
+   */
   readonly isOnlySighted?: boolean | undefined
 }
 
@@ -80,7 +96,10 @@ export interface Neighbour {
  */
 export type Region = number
 
-/** The longest prefix of a region, in bits. That makes a million regions: with a million keys, each of the smallest ones has about one. */
+/**
+ * The longest prefix of a region, in bits. That makes a million regions: with a million keys, each
+ * of the smallest ones has about one.
+ */
 export const REGION_BITS = 20
 
 /** All positions. */
@@ -124,19 +143,36 @@ export interface Range {
   readonly prefix: number
   /** The length of the prefix: at most 32. */
   readonly bits: number
-  /** The N homes of every key in the range, in the order of their ids. This node is one of them. `outsider` counts as one more. */
+  /**
+   * The N homes of every key in the range, in the order of their ids. This node is one of them.
+   * `outsider` counts as one more.
+   */
   readonly homes: readonly NodeId[]
-  /** If all N homes run on one machine: the nearest node elsewhere, which keeps an additional copy. */
+  /**
+   * If all N homes run on one machine: the nearest node elsewhere, which keeps an additional copy.
+   */
   readonly outsider?: NodeId
 }
 
-/** The key ranges that this node is responsible for, as anti-entropy needs them. Each placement (xor, ring) implements this. */
+/**
+ * The key ranges that this node is responsible for, as anti-entropy needs them. Each placement
+ * (xor, ring) implements this.
+ */
 export interface Ranges {
-  /** Preference lists contain all nodes of the network. So a list with fewer than N nodes does not mean that some are unknown. */
+  /**
+   * Preference lists contain all nodes of the network. So a list with fewer than N nodes does not
+   * mean that some are unknown.
+   */
   readonly complete?: true
-  /** The ranges of which this node is one of the first `n` nodes. They do not overlap, and come in the order of their positions. */
+  /**
+   * The ranges of which this node is one of the first `n` nodes. They do not overlap, and come in
+   * the order of their positions.
+   */
   of(n: number): readonly Range[]
-  /** The ranges of all keys, whichever nodes are their homes. With more than SURVEYED_NODES nodes, only those of `of`. */
+  /**
+   * The ranges of all keys, whichever nodes are their homes. With more than SURVEYED_NODES nodes,
+   * only those of `of`.
+   */
   everywhere?(n: number): readonly Range[]
   /** The `outsider` of the key's range, if that is among those of `of`. */
   outsiderOf?(n: number, key: Key): NodeId | undefined

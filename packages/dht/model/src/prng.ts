@@ -1,5 +1,6 @@
-// A seeded pseudorandom number generator: the same seed gives the same numbers on every machine. The cores use no other randomness, so that
-// a simulated run can be repeated. The algorithm is sfc32 by Chris Doty-Humphrey, from PractRand.
+// A seeded pseudorandom number generator: the same seed gives the same numbers on every machine.
+// The cores use no other randomness, so that a simulated run can be repeated. The algorithm is
+// sfc32 by Chris Doty-Humphrey, from PractRand.
 import { sha256 } from './key.ts'
 
 export interface Prng {
@@ -11,7 +12,10 @@ export interface Prng {
   chance(probability: number): boolean
   /** One of the items. There must be at least one. */
   pick<T>(items: readonly T[]): T
-  /** An independent stream with its own name. So a new use of random numbers does not change those of the others. */
+  /**
+   * An independent stream with its own name. So a new use of random numbers does not change those
+   * of the others.
+   */
   fork(name: string): Prng
 }
 

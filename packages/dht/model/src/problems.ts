@@ -1,6 +1,9 @@
-// The problems that a node reports, and how the command and the console read them. This file has no imports, because the console's page loads it.
+// The problems that a node reports, and how the command and the console read them. This file has no
+// imports, because the console's page loads it.
 
-/** Something that an operator should know. A node lists each problem once, for as long as it lasts. */
+/**
+ * Something that an operator should know. A node lists each problem once, for as long as it lasts.
+ */
 export interface HealthProblem {
   /** Such as `node-down`. Later versions may add kinds. */
   readonly kind: string
@@ -13,13 +16,16 @@ export interface HealthProblem {
   /** What to do. Problems with a common cause have the same remedy. */
   readonly remedy: string
   /**
-   * `failing`: requests fail. `degraded`: objects may lack copies, or groups lack members. `unready`: a load balancer should avoid this node.
-   * `stop-unsafe`: no other node may be stopped.
+   * `failing`: requests fail. `degraded`: objects may lack copies, or groups lack members.
+   * `unready`: a load balancer should avoid this node. `stop-unsafe`: no other node may be stopped.
    */
   readonly effects: readonly ('failing' | 'degraded' | 'unready' | 'stop-unsafe')[]
 }
 
-/** Objects that are stuck in the same way. That is a matter for their author, and no problem of the cluster. */
+/**
+ * Objects that are stuck in the same way. That is a matter for their author, and no problem of the
+ * cluster.
+ */
 export interface HealthNotice {
   /** Such as `merge-failing`. Later versions may add kinds. */
   readonly kind: string
@@ -29,7 +35,9 @@ export interface HealthNotice {
   readonly message: string
   /** What to do. */
   readonly remedy: string
-  /** Up to ten of their keys. Only the health has them, and over HTTP only for the scope `operate`. */
+  /**
+   * Up to ten of their keys. Only the health has them, and over HTTP only for the scope `operate`.
+   */
   readonly keys?: readonly string[]
 }
 

@@ -1,16 +1,22 @@
-// Decides whether a node is outvoted on the quorum settings, which each peer announces in the handshake (dht/network/src/cluster/handshakes.ts). An
-// outvoted node stops coordinating requests, because the others might not see what it writes. So a vote can take a node out of service, and
+// Decides whether a node is outvoted on the quorum settings, which each peer announces in the
+// handshake (dht/network/src/cluster/handshakes.ts). An outvoted node stops coordinating requests,
+// because the others might not see what it writes. So a vote can take a node out of service, and
 // these rules limit it:
 //
 //   1. Only homes vote.
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
-//   3. In an open network, or if it can serve alone (R = W = 1), a node yields only to a majority that includes a trusted node.
-//   4. A newcomer to an open network is told the quorum that the homes have agreed on, and follows it for as long as one of them has it. If
-//      its own differs, it abstains, and stays a visiting node (dht/membership/src/overlay/standing.ts).
+//   3. In an open network, or if it can serve alone (R = W = 1), a node yields only to a majority
+//      that includes a trusted node.
+//   4. A newcomer to an open network is told the quorum that the homes have agreed on, and follows
+//      it for as long as one of them has it. If its own differs, it abstains, and stays a visiting
+//      node (dht/membership/src/overlay/standing.ts).
 import type { Quorum } from './quorum.ts'
 import type { NodeId } from './request.ts'
 
-/** N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not count. */
+/**
+ * N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not
+ * count.
+ */
 export type QuorumSettings = readonly [n: number, r: number, w: number, strict?: 'strict']
 
 export function quorumSettingsOf(options: { quorum: Quorum; strict: boolean }): QuorumSettings {
@@ -31,7 +37,10 @@ export interface Vote {
   readonly node: NodeId
   /** Undefined if it abstains. */
   readonly quorum: QuorumSettings | undefined
-  /** Whether the operator has named the node, or it knows the secret, or it was a home before the last stop. */
+  /**
+   * Whether the operator has named the node, or it knows the secret, or it was a home before the
+   * last stop.
+   */
   readonly isTrusted: boolean
 }
 
@@ -44,7 +53,10 @@ export class QuorumVote {
   /** A private cluster can become an open network (peer-rules.ts). */
   isOpen: boolean
   readonly #own: Vote & { readonly quorum: QuorumSettings }
-  /** The quorum that this node follows as a newcomer (rule 4). A home forgets it once no other home has it. */
+  /**
+   * The quorum that this node follows as a newcomer (rule 4). A home forgets it once no other home
+   * has it.
+   */
   #told: QuorumSettings | undefined
 
   constructor(self: NodeId, quorum: QuorumSettings, isOpen: boolean) {
@@ -52,14 +64,17 @@ export class QuorumVote {
     this.isOpen = isOpen
   }
 
-  /** Called at a newcomer with the agreed quorum that the first node it met has reported (rule 4). */
+  /**
+   * Called at a newcomer with the agreed quorum that the first node it met has reported (rule 4).
+   */
   joined(agreed: QuorumSettings | undefined): void {
     this.#told = agreed
   }
 
   /**
    * @param others one vote for each connected home
-   * @param isHome whether this node is one. A visiting node may not have met the homes that it follows yet.
+   * @param isHome whether this node is one. A visiting node may not have met the homes that it
+   *   follows yet.
    */
   count(others: readonly Vote[], isHome: boolean): void {
     const [own, told] = [this.#own.quorum, this.#told]
@@ -90,7 +105,8 @@ export class QuorumVote {
     const [majority = []] = groups.sort((a, b) => b.length - a.length)
     const ownGroup = groups.find((group) => group.includes(own)) ?? [own]
     const winners = needsTrust && !majority.some(isTrusted) ? ownGroup : majority
-    // If any trusted node has voted, an agreement must include one. Otherwise two strangers could agree against the node through which they joined.
+    // If any trusted node has voted, an agreement must include one. Otherwise two strangers could
+    // agree against the node through which they joined.
     const isAgreed = winners.length >= 2 && (winners.some(isTrusted) || !votes.some(isTrusted))
     return { winner: winners[0]?.quorum ?? own.quorum, isAgreed }
   }

@@ -1,5 +1,5 @@
-// The numbers (N, R, W) of an object, as in Dynamo (section 4.5): it has N copies, a read needs R answers, and a write needs W
-// acknowledgements.
+// The numbers (N, R, W) of an object, as in Dynamo (section 4.5): it has N copies, a read needs R
+// answers, and a write needs W acknowledgements.
 import { ModelError } from './errors.ts'
 import { REPLICAS } from './limits.ts'
 
@@ -16,7 +16,8 @@ export interface Quorum {
 export const DEFAULT_QUORUM: Quorum = Object.freeze({ n: 3, r: 2, w: 2 })
 
 /**
- * Checks the numbers in `requested`. Missing ones are taken from `base`; R and W are made smaller if N is smaller than they are.
+ * Checks the numbers in `requested`. Missing ones are taken from `base`; R and W are made smaller
+ * if N is smaller than they are.
  * @throws ModelError QUORUM_INVALID unless 1 ≤ R, W ≤ N ≤ REPLICAS, all integers
  */
 export function parseQuorum(
@@ -29,7 +30,10 @@ export function parseQuorum(
   return { n, r, w }
 }
 
-/** The quorum after a put that has named only some numbers of `asked`. The others stay, as far as they fit. */
+/**
+ * The quorum after a put that has named only some numbers of `asked`. The others stay, as far as
+ * they fit.
+ */
 export function changedQuorum(
   own: Quorum,
   asked: Quorum,
@@ -42,7 +46,10 @@ export function changedQuorum(
   return parseQuorum(named, { ...own, n: Math.max(own.n, named.r ?? 1, named.w ?? 1) })
 }
 
-/** What a program demands by naming some of the numbers. N brings its default R and W. Any other missing number is as low as it can be. */
+/**
+ * What a program demands by naming some of the numbers. N brings its default R and W. Any other
+ * missing number is as low as it can be.
+ */
 export function namedQuorum({ n, r, w }: { [Name in keyof Quorum]?: number | undefined }): Quorum {
   const lowest = { n: Math.max(r ?? 1, w ?? 1), r: 1, w: 1 }
   return parseQuorum({ n, r, w }, n === undefined ? lowest : DEFAULT_QUORUM)

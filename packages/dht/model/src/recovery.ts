@@ -1,10 +1,15 @@
-// The table that says how a client's room, watch or hook recovers from an error (docs/build/client.md). It builds on retries.ts, which is about single
-// requests. Web pages load this file.
+// The table that says how a client's room, watch or hook recovers from an error
+// (docs/build/client.md). It builds on retries.ts, which is about single requests. Web pages load
+// this file.
 //
-// Every error code maps to a kind of recovery. An unlisted code of Halley's counts as `repair`, so a new code cannot stop a page for good.
+// Every error code maps to a kind of recovery. An unlisted code of Halley's counts as `repair`, so
+// a new code cannot stop a page for good.
 import { backoffMs, type Cause, causeOf } from './retries.ts'
 
-/** What has to happen before another attempt can succeed, and the longest pause between attempts, in milliseconds. */
+/**
+ * What has to happen before another attempt can succeed, and the longest pause between attempts, in
+ * milliseconds.
+ */
 const PAUSES_MS = {
   /** Nothing: a node has failed, and the next one may work. */
   now: 5_000,
@@ -50,7 +55,10 @@ const BY_CODE = new Map<string, Recovery>([
   ['DISCONNECTED', 'never']
 ])
 
-/** An error that a method throws counts as `consent`. These codes are the exceptions, because Halley throws them inside the method. */
+/**
+ * An error that a method throws counts as `consent`. These codes are the exceptions, because Halley
+ * throws them inside the method.
+ */
 const IN_METHODS = new Map<string, Recovery>([
   ['ROOM_FULL', 'later'],
   ['ROWS_FULL', 'later'],
@@ -75,7 +83,10 @@ const IN_METHODS = new Map<string, Recovery>([
   ].map((code) => [code, 'repair'] as const)
 ])
 
-/** The claims that differ with each renewal of a JWT: the standard ones, and Entra's. Watches and rooms ignore them to tell whether the user has changed. */
+/**
+ * The claims that differ with each renewal of a JWT: the standard ones, and Entra's. Watches and
+ * rooms ignore them to tell whether the user has changed.
+ */
 export const VOLATILE_CLAIMS =
   /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
 
@@ -91,7 +102,10 @@ export function recoveryOf({ code = '', details }: Failed): Recovery {
   return BY_CODE.get(code) ?? (cause === undefined ? 'repair' : BY_CAUSE[cause])
 }
 
-/** Exponential backoff, without jitter. @param failures attempts in a row that have failed before this one */
+/**
+ * Exponential backoff, without jitter.
+ * @param failures attempts in a row that have failed before this one
+ */
 export function recoveryPauseMs(failed: Failed, failures: number): number {
   return backoffMs(failures, FIRST_PAUSE_MS, PAUSES_MS[recoveryOf(failed)])
 }

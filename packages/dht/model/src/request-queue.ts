@@ -9,13 +9,22 @@ const STALE_MS = 100
 /** The growth is over when the backlog has reached no new high for this long. */
 const LEVEL_MS = 1_000
 
-/** Refused clients that try again look like growth, too. So after this time the growth has to show again without refusals. */
+/**
+ * Refused clients that try again look like growth, too. So after this time the growth has to show
+ * again without refusals.
+ */
 const REVIEW_MS = 30_000
 
-/** A node whose event loop lags less than this has CPU to spare, so its backlog is not for this queue to judge. */
+/**
+ * A node whose event loop lags less than this has CPU to spare, so its backlog is not for this
+ * queue to judge.
+ */
 const IDLE_LAG_MS = 4
 
-/** A backlog up to this size is never refused, and a steady node runs at least this many requests at a time. */
+/**
+ * A backlog up to this size is never refused, and a steady node runs at least this many requests at
+ * a time.
+ */
 const FEW_REQUESTS = 16
 
 export interface QueuedRequest {
@@ -57,7 +66,10 @@ function growthFrom(now: Millis, backlog: number): Growth {
 }
 
 export class RequestQueue {
-  /** The waiting requests of each source, the oldest first. The first source is the next to start one. No list is empty. */
+  /**
+   * The waiting requests of each source, the oldest first. The first source is the next to start
+   * one. No list is empty.
+   */
   readonly #bySource = new Map<string, Waiting[]>()
   #waiting = 0
   readonly #window = new RequestWindow()
@@ -84,7 +96,10 @@ export class RequestQueue {
     return now - since
   }
 
-  /** Starts a request that need not wait, and returns the function to call at its end. Otherwise the caller has to `add` it. */
+  /**
+   * Starts a request that need not wait, and returns the function to call at its end. Otherwise the
+   * caller has to `add` it.
+   */
   tryStart(now: Millis): ((now: Millis) => void) | undefined {
     if (this.#waiting > 0 || !this.#window.hasRoom) return undefined
     const ended = this.#window.enter(now)
@@ -110,13 +125,19 @@ export class RequestQueue {
     this.#growth.hasLostClient = true
   }
 
-  /** The requests of the last `ms` may have been sent at once, and were only discovered one by one. The growth has to outlast them. */
+  /**
+   * The requests of the last `ms` may have been sent at once, and were only discovered one by one.
+   * The growth has to outlast them.
+   */
   mayBeBurst(ms: Millis): void {
     if (this.#state === 'overloaded') return
     this.#growth.overloadMs = Math.max(this.#growth.overloadMs, ms + LEVEL_MS)
   }
 
-  /** Starts waiting requests. To be called after a request was added or has ended, and after each sample. */
+  /**
+   * Starts waiting requests. To be called after a request was added or has ended, and after each
+   * sample.
+   */
   advance(now: Millis): void {
     const state = this.#state
     while (this.#waiting > 0 && this.#window.hasRoom) {
@@ -127,7 +148,11 @@ export class RequestQueue {
     this.#wasFull ||= this.#waiting > 0
   }
 
-  /** Adapts the window, and refuses stale requests. To be called about ten times a second while there are requests. @param lagMs how long running work waits for the CPU */
+  /**
+   * Adapts the window, and refuses stale requests. To be called about ten times a second while
+   * there are requests.
+   * @param lagMs how long running work waits for the CPU
+   */
   sampled(lagMs: Millis, now: Millis): void {
     const window = this.#window
     window.sampled(lagMs, now)
@@ -150,7 +175,8 @@ export class RequestQueue {
     const { since, highAt, high, overloadMs, hasLostClient } = this.#growth
     const grownMs = highAt - since
     if (grownMs < SURGE_MS || high <= FEW_REQUESTS / 4) return 'steady'
-    // A pool of clients that starts up slowly grows too. It is left alone unless it would wait for over a second.
+    // A pool of clients that starts up slowly grows too. It is left alone unless it would wait for
+    // over a second.
     const isLong = high > Math.max(FEW_REQUESTS, 4 * this.#window.endedLately)
     const isFailing = hasLostClient || grownMs >= PATIENT_MS
     return grownMs >= overloadMs && isLong && isFailing ? 'overloaded' : 'surging'

@@ -1,18 +1,29 @@
 // How many requests a node runs at a time while others wait in its queue (request-queue.ts).
 //
-// The window shrinks only if two signs agree: work waits for the CPU, and requests take longer than usual. The first alone may be due to other programs,
-// and the second alone to a disk or a distant node. Running fewer requests would help in neither case, so the window then grows.
-// The latency is the median, because a lack of CPU delays all requests, whereas a failed peer delays only those for its keys.
+// The window shrinks only if two signs agree: work waits for the CPU, and requests take longer than
+// usual. The first alone may be due to other programs, and the second alone to a disk or a distant
+// node. Running fewer requests would help in neither case, so the window then grows. The latency is
+// the median, because a lack of CPU delays all requests, whereas a failed peer delays only those
+// for its keys.
 import type { Millis } from './time.ts'
 
-/** The lag of the event loop, and the latency beyond the usual one, at which the window keeps its size. */
+/**
+ * The lag of the event loop, and the latency beyond the usual one, at which the window keeps its
+ * size.
+ */
 const TARGET_LAG_MS = 8
 const TARGET_DELAY_MS = 100
 
-/** A request takes up room for one to two such periods. By then it is waiting for something else than the CPU. */
+/**
+ * A request takes up room for one to two such periods. By then it is waiting for something else
+ * than the CPU.
+ */
 const PERIOD_MS = 500
 
-/** The weight of a sample in the usual latency. That falls quickly and rises slowly, so that the start of a surge does not become usual. */
+/**
+ * The weight of a sample in the usual latency. That falls quickly and rises slowly, so that the
+ * start of a surge does not become usual.
+ */
 const WEIGHT = { falling: 0.1, rising: 0.01 }
 
 /** With ten samples a second, a sum that decays by this factor covers 250 ms. */
@@ -74,7 +85,10 @@ export class RequestWindow {
     this.#pressure = Math.min(lagMs / TARGET_LAG_MS, delayMs / TARGET_DELAY_MS)
   }
 
-  /** Changes the size by up to a quarter. @param wasFull whether the window has held a request back since the last sample */
+  /**
+   * Changes the size by up to a quarter.
+   * @param wasFull whether the window has held a request back since the last sample
+   */
   adapt(wasFull: boolean, least: number): void {
     const size = Number.isFinite(this.size) ? this.size : this.running
     const factor = 1.25 - 0.25 * Math.min(2, this.#pressure)

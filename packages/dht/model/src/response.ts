@@ -1,4 +1,5 @@
-// The responses to the requests of clients (request.ts). A response either has `ok: true` and the result of its operation, or a failure.
+// The responses to the requests of clients (request.ts). A response either has `ok: true` and the
+// result of its operation, or a failure.
 import type { Totals } from './attachments.ts'
 import type { SignedEntry } from './entries.ts'
 import type { Failure } from './failure.ts'
@@ -32,7 +33,10 @@ export interface Reply {
   /** The handler returned nothing, but can reply later, because the request had a capability. */
   readonly silent?: true
   readonly ownedBy?: string
-  /** The version is a sibling, but another one is the value: a later write without a context, or the object that outranks it. */
+  /**
+   * The version is a sibling, but another one is the value: a later write without a context, or the
+   * object that outranks it.
+   */
   readonly yields?: true
   /** The version conflicts with one that cannot reply, because its upgrade has failed. */
   readonly isPartial?: true
@@ -69,7 +73,9 @@ export interface VersionSummary {
   readonly timers?: readonly Timer[]
   /** Why ticks of its timers have failed. */
   readonly timerFailures?: readonly TimerFailure[]
-  /** Why a concurrent deploy could not upgrade this version. It is kept, but its code does not run. */
+  /**
+   * Why a concurrent deploy could not upgrade this version. It is kept, but its code does not run.
+   */
   readonly upgradeFailure?: UpgradeFailure
   /** When the version was written, in milliseconds since 1970. */
   readonly writtenAt: Millis
@@ -81,7 +87,10 @@ export interface VersionSummary {
 export interface ReplicaSummary {
   /** The id of the node. */
   readonly node: NodeId
-  /** `home`: one of the N. `fallback`: stands in for a home that is down. `leased`: the object has chosen this node for a further copy. */
+  /**
+   * `home`: one of the N. `fallback`: stands in for a home that is down. `leased`: the object has
+   * chosen this node for a further copy.
+   */
   readonly role: 'home' | 'fallback' | 'leased'
   /** Absent if the node did not answer. */
   readonly versions?: readonly Dot[]
@@ -111,7 +120,10 @@ export interface SeenRead extends InstanceRead {
 }
 
 interface WatchedResponse {
-  /** For the watcher of a method: the other instances that the method has read. Absent if there are none. */
+  /**
+   * For the watcher of a method: the other instances that the method has read. Absent if there are
+   * none.
+   */
   readonly reads?: readonly SeenRead[]
 }
 
@@ -119,7 +131,10 @@ export interface GetResponse extends SuccessResponse, WatchedResponse {
   readonly op: 'get'
   /** One for each concurrent version. Empty if there is no object. */
   readonly replies: readonly Reply[]
-  /** The answer to a checked get (packages/dht/request-path/src/request/plan.ts): it comes from the coordinator's own copy. */
+  /**
+   * The answer to a checked get (packages/dht/request-path/src/request/plan.ts): it comes from the
+   * coordinator's own copy.
+   */
   readonly alone?: true
 }
 
@@ -147,7 +162,10 @@ export interface BudgetSummary {
   readonly spent: number
   /** The current allowance per minute, after any penalty. */
   readonly allowed: number
-  /** The usual budget is divided by this number, 1 to 16. It grows when the budget is used up again and again. */
+  /**
+   * The usual budget is divided by this number, 1 to 16. It grows when the budget is used up again
+   * and again.
+   */
   readonly penalty: number
   /** In how many milliseconds handlers may run again; 0 if they may run now. */
   readonly waitMs: Millis

@@ -1,11 +1,14 @@
-// The one table that says, for a failed request, whether a retry can help and whether the request may have had an effect. The client, the
-// command line, the cores and docs/reference/errors.md all read it. It has no imports, because web pages load it.
+// The one table that says, for a failed request, whether a retry can help and whether the request
+// may have had an effect. The client, the command line, the cores and docs/reference/errors.md all
+// read it. It has no imports, because web pages load it.
 //
-// A code that is not listed means that the request itself is at fault: the object has not changed, and a retry would fail again.
+// A code that is not listed means that the request itself is at fault: the object has not changed,
+// and a retry would fail again.
 
 /**
  * What can be at fault, and when a retry can help:
- * - `now`: within seconds, perhaps at another node. The client and the command line retry by themselves.
+ * - `now`: within seconds, perhaps at another node. The client and the command line retry by
+ *   themselves.
  * - `later`: once time has passed, or something has been repaired.
  * - `no`: only after somebody has changed something.
  */
@@ -32,7 +35,8 @@ export type Cause = keyof typeof CAUSES
 /**
  * What the failed attempt has done to the object:
  * - `none`: nothing.
- * - `value`: no handler has changed anything. But a plain write may still appear, if a coordinator that then fell silent had begun it.
+ * - `value`: no handler has changed anything. But a plain write may still appear, if a coordinator
+ *   that then fell silent had begun it.
  * - `unknown`: perhaps everything.
  * - `done`: its handler has run.
  */
@@ -112,23 +116,35 @@ export function causeOf(failed: Failed): Cause | undefined {
   return rowOf(failed)?.[0]
 }
 
-/** Whether a retry of a request that has failed with this error can help: within seconds, later, or not until something is changed. */
+/**
+ * Whether a retry of a request that has failed with this error can help: within seconds, later, or
+ * not until something is changed.
+ */
 export function retryOf(failed: Failed): 'now' | 'later' | 'no' {
   const cause = causeOf(failed)
   return cause === undefined ? 'no' : CAUSES[cause]
 }
 
-/** With any code, the detail `outcome` says that this attempt or an earlier one may have taken effect. */
+/**
+ * With any code, the detail `outcome` says that this attempt or an earlier one may have taken
+ * effect.
+ */
 export function effectOf(failed: Failed): Effect {
   return failed.details?.outcome === undefined ? (rowOf(failed)?.[1] ?? 'none') : 'unknown'
 }
 
-/** Whether every retry with the same id gets this answer again, because the node has recorded it or will not risk a second effect. */
+/**
+ * Whether every retry with the same id gets this answer again, because the node has recorded it or
+ * will not risk a second effect.
+ */
 export function isRemembered({ code, details }: Failed): boolean {
   return code === 'WRITE_QUORUM_UNMET' || (code === 'TIMEOUT' && details?.outcome !== undefined)
 }
 
-/** Exponential backoff: `firstMs` before the first retry, and twice as long after each retry, up to `longestMs`. Callers add their own jitter. */
+/**
+ * Exponential backoff: `firstMs` before the first retry, and twice as long after each retry, up to
+ * `longestMs`. Callers add their own jitter.
+ */
 export function backoffMs(
   retries: number,
   firstMs: number,

@@ -1,9 +1,11 @@
-// Decides which of the operator's destinations the URL of a `fetch` belongs to. Destinations can be nested, such as /api and /api/admin. A sender that may
-// use only the wider one must not reach the narrower one: that destination is "closed" to it.
+// Decides which of the operator's destinations the URL of a `fetch` belongs to. Destinations can be
+// nested, such as /api and /api/admin. A sender that may use only the wider one must not reach the
+// narrower one: that destination is "closed" to it.
 //
-// Servers differ in which spellings they treat as the same path, so there are two comparisons. The strict one (RFC 3986) chooses the destination, whose
-// credentials are sent. The lenient one refuses every URL that some server might read as lying below a closed destination. Neither changes the path that is
-// sent.
+// Servers differ in which spellings they treat as the same path, so there are two comparisons. The
+// strict one (RFC 3986) chooses the destination, whose credentials are sent. The lenient one
+// refuses every URL that some server might read as lying below a closed destination. Neither
+// changes the path that is sent.
 import { type DestinationUsers, mayUse } from './mail.ts'
 import { fullyDecoded } from './webhook-path.ts'
 
@@ -21,7 +23,10 @@ interface Routed {
   readonly path: string
 }
 
-/** The narrowest of the sender's destinations that the URL lies below. Undefined if there is none, or if a narrower one is closed. */
+/**
+ * The narrowest of the sender's destinations that the URL lies below. Undefined if there is none,
+ * or if a narrower one is closed.
+ */
 export function route(
   url: string,
   urls: DestinationUrls = new Map(),
@@ -43,11 +48,13 @@ export function route(
     .sort((a, b) => a.path.length - b.path.length)
   if (found === undefined) return undefined
   const closed = all.filter(({ base, segments }) => {
-    // Narrower than the one found: by the lenient comparison it has more segments, or by the strict one it leaves less of the URL.
+    // Narrower than the one found: by the lenient comparison it has more segments, or by the strict
+    // one it leaves less of the URL.
     const isNarrower =
       segments.length > found.depth ||
       (pathBelow(base, url)?.length ?? Infinity) < found.path.length
-    // Several destinations may share a URL, each with its own classes. The URL is closed only if the sender may use none of them.
+    // Several destinations may share a URL, each with its own classes. The URL is closed only if
+    // the sender may use none of them.
     return isNarrower && !open.some((one) => isEquivalent(one.base, base))
   })
   const isReached = (reading: readonly string[]) =>
@@ -68,7 +75,10 @@ function isEquivalent(a: string, b: string): boolean {
   return pathBelow(a, b) !== undefined && pathBelow(b, a) !== undefined
 }
 
-/** The ways in which servers may read the path. Some drop the `;parameters` of a segment before they decode it, and others afterwards. */
+/**
+ * The ways in which servers may read the path. Some drop the `;parameters` of a segment before they
+ * decode it, and others afterwards.
+ */
 function readingsOf({ origin, pathname }: URL): string[][] {
   return [pathname, pathname.replace(/;[^/]*/g, '')].map((path) =>
     segmentsOf({ origin, pathname: path })

@@ -1,9 +1,12 @@
-// Numbers the requests of a session (Raft dissertation, section 6.3), so that a group need not keep every answer for minutes
-// (packages/ordered/order/src/objects/sessions.ts). The client and the nodes share this file.
+// Numbers the requests of a session (Raft dissertation, section 6.3), so that a group need not keep
+// every answer for minutes (packages/ordered/order/src/objects/sessions.ts). The client and the
+// nodes share this file.
 //
-// The id of a request carries its session, its number, and the session's low-water mark: the sender has finished with all numbers below the mark.
+// The id of a request carries its session, its number, and the session's low-water mark: the sender
+// has finished with all numbers below the mark.
 //
-//   5e551015-SESSION-NUMBER-DISTANCE      32 random digits, and two numbers; all in hex. The mark is NUMBER minus DISTANCE
+//   5e551015-SESSION-NUMBER-DISTANCE      32 random digits, and two numbers; all in hex. The mark
+//                                         is NUMBER minus DISTANCE
 
 const PREFIX = '5e551015-'
 const SESSION_END = PREFIX.length + 32
@@ -50,7 +53,10 @@ export class Numbering {
     this.#prefix = `${PREFIX}${session}-`
   }
 
-  /** `finish` has to be called with the number once the sender waits for no attempt, and will make no further one. */
+  /**
+   * `finish` has to be called with the number once the sender waits for no attempt, and will make
+   * no further one.
+   */
   begin(): { readonly id: string; readonly number: number } {
     const number = this.#next++
     return {

@@ -1,14 +1,20 @@
-// Fair sharing of a node's resources among client addresses. There is no fixed cap per address, because a proxy or a benchmark legitimately
-// uses most of a node from one address. An address is throttled only when the resource runs short.
+// Fair sharing of a node's resources among client addresses. There is no fixed cap per address,
+// because a proxy or a benchmark legitimately uses most of a node from one address. An address is
+// throttled only when the resource runs short.
 
 import { CountMap } from './collections/count-map.ts'
 import { LruMap } from './collections/lru-map.ts'
 import type { Failure } from './failure.ts'
 
-/** Who is charged for a client: its IPv4 address, or its IPv6 /64, because one machine can use any address of its /64. */
+/**
+ * Who is charged for a client: its IPv4 address, or its IPv6 /64, because one machine can use any
+ * address of its /64.
+ */
 export type Source = string
 
-/** The program that embeds the node. Its requests have no address, and it may use all of a resource. */
+/**
+ * The program that embeds the node. Its requests have no address, and it may use all of a resource.
+ */
 const OWN_PROGRAM: Source = ''
 
 /** @param address in its normal form, as in `Caller.address` */
@@ -30,8 +36,9 @@ export function priceOfWork({
 }
 
 /**
- * A shared resource. A source is admitted while it holds less than four times what is still free. So a single source can use 80 %, and busy
- * sources tend towards equal shares as they release and acquire.
+ * A shared resource. A source is admitted while it holds less than four times what is still free.
+ * So a single source can use 80 %, and busy sources tend towards equal shares as they release and
+ * acquire.
  */
 export class Quota {
   readonly allowed: number
@@ -61,7 +68,10 @@ export class Quota {
   }
 }
 
-/** Who is charged for the storage that a page's request adds: the user who has signed in, or else the source. */
+/**
+ * Who is charged for the storage that a page's request adds: the user who has signed in, or else
+ * the source.
+ */
 export type Visitor = string
 
 /** A limit of storage, and what is used of it before a write. */
@@ -73,7 +83,10 @@ export interface StorageUse {
 /** The visitors whose shares are remembered. */
 const VISITORS = 16_384
 
-/** The net bytes that each visitor has added since the node started. As in a Quota, they may reach four times what is still free. */
+/**
+ * The net bytes that each visitor has added since the node started. As in a Quota, they may reach
+ * four times what is still free.
+ */
 export class StorageShares {
   readonly #added = new LruMap<Visitor, number>(VISITORS)
 
@@ -82,7 +95,10 @@ export class StorageShares {
     return bytes <= 0 || (this.#added.get(visitor) ?? 0) + bytes <= 4 * (free - bytes)
   }
 
-  /** The failure if the write exceeds the visitor's share. A write that exceeds the storage limit itself is left to the check of that limit. */
+  /**
+   * The failure if the write exceeds the visitor's share. A write that exceeds the storage limit
+   * itself is left to the check of that limit.
+   */
   refusal(visitor: Visitor, bytes: number, { used, allowed }: StorageUse): Failure | undefined {
     // What the visitor has added may have expired since, or others may have deleted it.
     if ((this.#added.get(visitor) ?? 0) > used) this.#added.set(visitor, used)
@@ -101,7 +117,10 @@ export class StorageShares {
   }
 }
 
-/** The name of the diagnostics channel on which a node publishes a MethodRun for each method that it runs for its own clients. */
+/**
+ * The name of the diagnostics channel on which a node publishes a MethodRun for each method that it
+ * runs for its own clients.
+ */
 export const METHOD_RUNS = 'halley:method-run'
 
 export interface MethodRun {

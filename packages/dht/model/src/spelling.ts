@@ -18,7 +18,10 @@ export function nearestName(typed: string, names: readonly string[]): string | u
   return [...names].sort((a, b) => distanceTo(plain(a)) - distanceTo(plain(b)))[0]
 }
 
-/** Whether two names differ only in case, in separators, and by a slip of the finger: two in a long name, and none in a very short one. */
+/**
+ * Whether two names differ only in case, in separators, and by a slip of the finger: two in a long
+ * name, and none in a very short one.
+ */
 export function isNearMiss(typed: string, name: string): boolean {
   const [from, to] = [plain(typed), plain(name)]
   const slips = to.length < 4 ? 0 : to.length < 9 ? 1 : 2
@@ -39,8 +42,8 @@ export const HANDLERS = [
 ]
 
 /**
- * Names the first option that is not `known`, and the nearest one that is. An option that is undefined counts
- * as absent. No value is quoted, because it may be a secret.
+ * Names the first option that is not `known`, and the nearest one that is. An option that is
+ * undefined counts as absent. No value is quoted, because it may be a secret.
  */
 export function unknownOption(owner: string, options: object, known: object): string | undefined {
   if (typeof options !== 'object')
@@ -62,8 +65,8 @@ function quoted(name: string): string {
 }
 
 /**
- * The cap on distinct warnings, so that a program that generates code fills neither the console nor the
- * memory.
+ * The cap on distinct warnings, so that a program that generates code fills neither the console nor
+ * the memory.
  */
 const MAX_WARNINGS = 100
 
@@ -86,7 +89,10 @@ function plain(text: string): string {
     .replace(/[^a-z\d]/g, '')
 }
 
-/** Levenshtein's distance, in which a swap of two neighbouring letters is one edit (optimal string alignment). */
+/**
+ * Levenshtein's distance, in which a swap of two neighbouring letters is one edit (optimal string
+ * alignment).
+ */
 export function editDistance(from: string, to: string): number {
   let before: number[] = []
   let row = Array.from({ length: to.length + 1 }, (_, at) => at)

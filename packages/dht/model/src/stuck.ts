@@ -1,5 +1,6 @@
-// The ways in which an always-writable object gets stuck, and what its log and an inspection say of each. Its replicas notice them
-// (replication/src/duties/stuck.ts). A replica may be a stranger's node, so it sends only codes, and the client's node writes the sentences.
+// The ways in which an always-writable object gets stuck, and what its log and an inspection say of
+// each. Its replicas notice them (replication/src/duties/stuck.ts). A replica may be a stranger's
+// node, so it sends only codes, and the client's node writes the sentences.
 import { parseStub } from './instance.ts'
 import { SIBLINGS, TIMERS } from './limits.ts'
 import { titleOf } from './record/ownership.ts'
@@ -10,20 +11,29 @@ import { failedUpgradeOf } from './record/upgrade-failure.ts'
 import type { Millis } from './time.ts'
 import { type Codec, flagged, list, oneOf, optional, text, whole } from './wire/codecs.ts'
 
-/** `siblings`: nothing merges the versions. `merge`: their merge fails. `timer`: a due timer cannot run, or cannot store its tick. */
+/**
+ * `siblings`: nothing merges the versions. `merge`: their merge fails. `timer`: a due timer cannot
+ * run, or cannot store its tick.
+ */
 export const STUCK_KINDS = ['siblings', 'merge', 'timer'] as const
 
 export type StuckKind = (typeof STUCK_KINDS)[number]
 
 /** One way in which an object is stuck. */
 export interface Stuck {
-  /** `siblings`: nothing merges the versions. `merge`: their merge fails. `timer`: a due timer cannot run, or cannot store its tick. */
+  /**
+   * `siblings`: nothing merges the versions. `merge`: their merge fails. `timer`: a due timer
+   * cannot run, or cannot store its tick.
+   */
   readonly kind: StuckKind
   /** When the replica that reports it first saw it, in milliseconds since 1970. */
   readonly since: Millis
   /** For a merge or a timer, the code of its error. For siblings, why nothing merges them. */
   readonly code: string
-  /** The message of the error. It may quote the state, so an inspection shows it only to those who could see that. */
+  /**
+   * The message of the error. It may quote the state, so an inspection shows it only to those who
+   * could see that.
+   */
   readonly message?: string | undefined
 }
 
@@ -47,7 +57,10 @@ export const STUCK: Codec<readonly Stuck[]> = list(
   STUCK_KINDS.length
 )
 
-/** Why nothing will merge the record's versions. Undefined if there is only one, or if a merge is due. */
+/**
+ * Why nothing will merge the record's versions. Undefined if there is only one, or if a merge is
+ * due.
+ */
 export function whySiblingsStay(record: ObjectRecord, now: Millis): string | undefined {
   if (record.siblings.length < 2 || needsMerge(record, now)) return undefined
   if (liveSiblings(withoutOutranked(record), now).some(failedUpgradeOf)) return 'NOT_UPGRADED'

@@ -1,5 +1,5 @@
-// Knows since when each neighbour has been a home, and since when it has been up. Membership and replication share one instance, and keep no such
-// times of their own.
+// Knows since when each neighbour has been a home, and since when it has been up. Membership and
+// replication share one instance, and keep no such times of their own.
 //
 //   the overlay knows the node   ├────────────────────────────────────────►   homeSince
 //   the node is up               ├───────────────┤        ├───────────────►
@@ -11,7 +11,10 @@ import { firstWord, type Neighbour, positionOf } from './positions.ts'
 import type { NodeId } from './request.ts'
 import type { Millis } from './time.ts'
 
-/** Homes that have come up lately: the first 32 bits of the position, and the time by the wall clock. */
+/**
+ * Homes that have come up lately: the first 32 bits of the position, and the time by the wall
+ * clock.
+ */
 export type Arrivals = readonly (readonly [word: number, at: Millis])[]
 
 export interface TenuresInit {
@@ -32,7 +35,10 @@ interface Stay {
   /** The first 32 bits of the node's position. */
   readonly word: number
   readonly since: Millis
-  /** Earlier than `since` for a former neighbour that this node has met again soon after a restart. It counts as having stayed up. */
+  /**
+   * Earlier than `since` for a former neighbour that this node has met again soon after a restart.
+   * It counts as having stayed up.
+   */
   readonly steadySince: Millis
 }
 
@@ -75,7 +81,10 @@ export class Tenures {
     return { word, since, steadySince: mayHaveStayed ? since - this.#storedAgeOf(word) : since }
   }
 
-  /** How long the node has been up, if it has stayed since this node stopped. Infinite for a former neighbour that had not come lately. */
+  /**
+   * How long the node has been up, if it has stayed since this node stopped. Infinite for a former
+   * neighbour that had not come lately.
+   */
   #storedAgeOf(word: number): Millis {
     const { uptime, wall } = this.#init
     if (!uptime?.outages?.homes.includes(word)) return 0
@@ -118,8 +127,9 @@ export class Tenures {
   }
 
   /**
-   * Whether the node has not been a home or stand-in of the key lately: N nearer nodes have been up throughout TRANSITION_MS. A node that was away could
-   * hand nothing over. So if it went within the grace time, it is judged by the situation when it went.
+   * Whether the node has not been a home or stand-in of the key lately: N nearer nodes have been up
+   * throughout TRANSITION_MS. A node that was away could hand nothing over. So if it went within
+   * the grace time, it is judged by the situation when it went.
    *
    * @param isAbsent whether a node that is up takes no copies
    */

@@ -1,9 +1,11 @@
-// Times and durations. The node's state machines (the cores) never read a clock, so that the simulator can replay them. The current time is
-// an argument of each step, from two clocks:
+// Times and durations. The node's state machines (the cores) never read a clock, so that the
+// simulator can replay them. The current time is an argument of each step, from two clocks:
 //
-//   now    the monotonic clock, which never jumps. It is used for intervals: timeouts, retries, leases and rates.
-//   wall   the wall clock, in milliseconds since 1970. It jumps when somebody sets it, and after the machine has slept. It is used for
-//          points in time: versions, lifetimes and the timers of objects.
+//   now    the monotonic clock, which never jumps. It is used for intervals: timeouts, retries,
+//          leases and rates.
+//   wall   the wall clock, in milliseconds since 1970. It jumps when somebody sets it, and after
+//          the machine has slept. It is used for points in time: versions, lifetimes and the timers
+//          of objects.
 import { ModelError } from './errors.ts'
 import { TTL_MS } from './limits.ts'
 import { trimPasted } from './values/text.ts'
@@ -11,7 +13,10 @@ import { trimPasted } from './values/text.ts'
 /** A point in time or a duration, in milliseconds. */
 export type Millis = number
 
-/** A peer's wall clock showed `wall` at some moment between two readings of this node's monotonic clock. */
+/**
+ * A peer's wall clock showed `wall` at some moment between two readings of this node's monotonic
+ * clock.
+ */
 export interface ClockSample {
   readonly wall: Millis
   readonly askedAt: Millis
@@ -41,7 +46,10 @@ export function earliest(...deadlines: readonly (Deadline | undefined)[]): Deadl
   return first
 }
 
-/** The earliest deadline of these parts of a core. It is looked up in each iteration of the event loop, and needs no list of deadlines. */
+/**
+ * The earliest deadline of these parts of a core. It is looked up in each iteration of the event
+ * loop, and needs no list of deadlines.
+ */
 export function earliestOf(
   parts: readonly { deadline(): Deadline | undefined }[]
 ): Deadline | undefined {
@@ -68,7 +76,8 @@ const DURATION_CHARACTERS = 100
 
 /**
  * Reads a duration such as `500ms`, `90s`, `1h30m`, `8 hours` or `2w`. Returns milliseconds.
- * @throws ModelError DURATION_INVALID for anything else, and for less than 1 ms or more than ten years
+ * @throws ModelError DURATION_INVALID for anything else, and for less than 1 ms or more than ten
+ *   years
  */
 export function parseDuration(text: string): number {
   const typed = text.length > DURATION_CHARACTERS ? '' : trimPasted(text)

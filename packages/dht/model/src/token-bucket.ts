@@ -1,4 +1,5 @@
-// A token bucket, the mechanism of the node's rate limits. It reads no clock: callers pass the time.
+// A token bucket, the mechanism of the node's rate limits. It reads no clock: callers pass the
+// time.
 import type { Millis } from './time.ts'
 
 /** A bucket holds at most `size` tokens, and gains `gain` of them in `everyMs`, continuously. */
@@ -31,7 +32,8 @@ export class TokenBucket {
   }
 
   /**
-   * Adds what was gained since the last refill, and returns the tokens. A clock that was set back neither adds nor removes any.
+   * Adds what was gained since the last refill, and returns the tokens. A clock that was set back
+   * neither adds nor removes any.
    * @param slowdown divides the gain
    */
   refill(now: Millis, slowdown = 1): number {

@@ -1,5 +1,6 @@
-// Joins the path that a handler chose to the URL of its destination. The result has to stay below that URL, also at a server that decodes or
-// normalises paths in its own way. So whatever any server might read as a step upwards is refused, not repaired.
+// Joins the path that a handler chose to the URL of its destination. The result has to stay below
+// that URL, also at a server that decodes or normalises paths in its own way. So whatever any
+// server might read as a step upwards is refused, not repaired.
 import { PATH_CHARACTERS } from './mail.ts'
 
 /** Why the path is not allowed, if so. */
@@ -16,7 +17,8 @@ function escapeFault(path: string, of: string): string | undefined {
     return `the path of ${of} is relative to the URL of its destination, and cannot name a host`
   const text = fullyDecoded(path.replace(/\?.*/su, ''))
   const segments = text.normalize('NFKC').split(/[/\\]/)
-  // Some servers ignore further dots and spaces after "..", and whatever follows a ";" or a null byte.
+  // Some servers ignore further dots and spaces after "..", and whatever follows a ";" or a null
+  // byte.
   if (segments.some((segment) => /^\.\.[.\s]*([;?#\0]|$)/.test(segment)) || text.includes('\\'))
     return `the path of ${of} has no ".." and no backslash, not even percent-encoded`
   return undefined
@@ -24,7 +26,10 @@ function escapeFault(path: string, of: string): string | undefined {
 
 const PERCENT = 0x25
 
-/** Decodes until no escape is left, as a chain of proxies might. It takes one pass, because a path can nest thousands of escapes. */
+/**
+ * Decodes until no escape is left, as a chain of proxies might. It takes one pass, because a path
+ * can nest thousands of escapes.
+ */
 export function fullyDecoded(text: string): string {
   const bytes: number[] = []
   for (const byte of Buffer.from(text)) {
@@ -43,7 +48,8 @@ export function fullyDecoded(text: string): string {
  * @param of 'a request' for a workflow's `fetch`, and absent for a webhook
  */
 export function urlOf(destination: URL, path: string, of?: 'a request'): URL | string {
-  // The path of a request is the rest of a URL, so a doubled slash could be read as a host only directly after the origin.
+  // The path of a request is the rest of a URL, so a doubled slash could be read as a host only
+  // directly after the origin.
   const fault =
     of === undefined
       ? pathFault(path)

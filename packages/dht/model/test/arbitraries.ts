@@ -1,5 +1,6 @@
-// What the random tests draw from: values, contents of versions, and histories in which three replicas write and merge. Each history is
-// played twice: on records, and on plain sets of all events.
+// What the random tests draw from: values, contents of versions, and histories in which three
+// replicas write and merge. Each history is played twice: on records, and on plain sets of all
+// events.
 import * as fc from 'fast-check'
 import { sha256 } from '../src/key.ts'
 import {

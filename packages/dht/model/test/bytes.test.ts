@@ -1,4 +1,5 @@
-// The loops for short runs of bytes, compared with the native functions on both sides of the length at which those take over.
+// The loops for short runs of bytes, compared with the native functions on both sides of the length
+// at which those take over.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as fc from 'fast-check'

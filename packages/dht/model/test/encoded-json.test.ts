@@ -1,4 +1,5 @@
-// The JSON that is written straight from an encoded value means the same as that of the decoded value.
+// The JSON that is written straight from an encoded value means the same as that of the decoded
+// value.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as fc from 'fast-check'

@@ -33,7 +33,10 @@ const CBORG: EncodeOptions = {
   }
 }
 
-/** Whether the value has a subnormal half float other than a power of two, for which cborg takes fewer bytes. */
+/**
+ * Whether the value has a subnormal half float other than a power of two, for which cborg takes
+ * fewer bytes.
+ */
 function hasSubnormalHalf(value: unknown): boolean {
   if (typeof value === 'number') {
     const units = Math.abs(value) * 2 ** 24
@@ -220,7 +223,8 @@ describe('the fast encoder and decoder', () => {
     assert.deepEqual(decodeValue(encodeValue({ a: 1 })), { a: 1 })
   })
 
-  // The general ones take ten times as long, which for a million parts is a second of the main thread.
+  // The general ones take ten times as long, which for a million parts is a second of the main
+  // thread.
   it('take large values of every kind of part', () => {
     const parts = [
       new Set([1]),

@@ -1,5 +1,5 @@
-// Tests histories and the rules that read them, where the test network cannot reach: copied histories,
-// limits, and many random partitions.
+// Tests histories and the rules that read them, where the test network cannot reach: copied
+// histories, limits, and many random partitions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '../src/prng.ts'

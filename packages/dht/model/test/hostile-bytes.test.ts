@@ -1,4 +1,5 @@
-// Bytes from damaged disks and from strangers: a decoder returns something of the right type, or throws its typed error, and nothing else.
+// Bytes from damaged disks and from strangers: a decoder returns something of the right type, or
+// throws its typed error, and nothing else.
 
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'

@@ -1,4 +1,5 @@
-// Well-formed bytes with wrong contents: each part is checked, and a record that contradicts itself is refused.
+// Well-formed bytes with wrong contents: each part is checked, and a record that contradicts itself
+// is refused.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

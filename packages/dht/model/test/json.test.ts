@@ -1,4 +1,5 @@
-// Values as JSON: those that JSON lacks have a form of their own, and nothing else can be mistaken for it.
+// Values as JSON: those that JSON lacks have a form of their own, and nothing else can be mistaken
+// for it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,4 +1,5 @@
-// Objects without code may have larger values than handlers can take. These are the limits of such records, and how their bytes are shared.
+// Objects without code may have larger values than handlers can take. These are the limits of such
+// records, and how their bytes are shared.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sha256 } from '../src/key.ts'

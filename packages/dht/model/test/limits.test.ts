@@ -1,4 +1,5 @@
-// A record that `recordOverflow` accepts can always be decoded. Otherwise a node could store a record that it cannot read again.
+// A record that `recordOverflow` accepts can always be decoded. Otherwise a node could store a
+// record that it cannot read again.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,4 +1,5 @@
-// What a node derives by itself yields to what clients write, and takes no write along. The examples use the notation of words.ts.
+// What a node derives by itself yields to what clients write, and takes no write along. The
+// examples use the notation of words.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toLegacyRecord } from '../src/old-data/record.ts'
@@ -176,7 +177,10 @@ it('ticks keep the entry of their write from being pruned', () => {
 })
 
 describe('in random histories', () => {
-  /** Returns the replicas' records, the writes that no client has superseded, and those that one has. */
+  /**
+   * Returns the replicas' records, the writes that no client has superseded, and those that one
+   * has.
+   */
   function history(seed: number, strips: boolean) {
     const prng = createPrng(`lineage ${seed}`)
     const records = [FIRST, FIRST, FIRST, FIRST]

@@ -1,5 +1,5 @@
-// `merge` gives the same result in any order. It is compared with a model that keeps all events: a version is present exactly if its event
-// is known and no known event has superseded it.
+// `merge` gives the same result in any order. It is compared with a model that keeps all events: a
+// version is present exactly if its event is known and no known event has superseded it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

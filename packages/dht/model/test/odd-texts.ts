@@ -1,5 +1,6 @@
-// Legal keys and texts that careless code changes: decoders drop marks, `trim` drops spaces, patterns end lines at separators, URLs
-// reserve characters, and JavaScript sorts characters beyond U+FFFF in another order than UTF-8.
+// Legal keys and texts that careless code changes: decoders drop marks, `trim` drops spaces,
+// patterns end lines at separators, URLs reserve characters, and JavaScript sorts characters beyond
+// U+FFFF in another order than UTF-8.
 import * as fc from 'fast-check'
 import { KEY_BYTES } from '../src/limits.ts'
 

@@ -25,7 +25,8 @@ describe('prng', () => {
       assert.ok(number >= 0 && number < 1)
       buckets[Math.floor(number * 16)] = (buckets[Math.floor(number * 16)] as number) + 1
     }
-    // Chi-square with 15 degrees of freedom: above 37.7 once in a thousand seeds; this seed is fixed.
+    // Chi-square with 15 degrees of freedom: above 37.7 once in a thousand seeds; this seed is
+    // fixed.
     const chi = buckets.reduce((sum, count) => sum + (count - 1_000) ** 2 / 1_000, 0)
     assert.ok(chi < 37.7, `${chi}`)
   })

@@ -1,4 +1,5 @@
-// Which entries of a version vector are removed: examples of the rule, and what must hold if replicas prune at different times.
+// Which entries of a version vector are removed: examples of the rule, and what must hold if
+// replicas prune at different times.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -8,7 +8,10 @@ const quorumOf = (text: string): QuorumSettings => [
   Number(text[2])
 ]
 
-/** A vote is the node's id, its N, R and W unless it abstains, and `!` if it is trusted. The first vote is this node's own. */
+/**
+ * A vote is the node's id, its N, R and W unless it abstains, and `!` if it is trusted. The first
+ * vote is this node's own.
+ */
 function count(votes: string, isOpen: boolean, told?: string): QuorumVote {
   const [own, ...others] = votes.split(' ').map((vote) => ({
     node: vote.slice(0, 1),

@@ -1,4 +1,5 @@
-// The queue in front of a model of a node, whose CPU serves one request in 2 ms, and takes turns among those that run.
+// The queue in front of a model of a node, whose CPU serves one request in 2 ms, and takes turns
+// among those that run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestQueue } from '../src/request-queue.ts'
@@ -248,7 +249,10 @@ test('requests that hang give up their room within a second', () => {
   assert.equal(window.hasRoom, true)
 })
 
-/** Whether a window of this size is still too large after a time in which the CPU lags, and requests take 400 ms instead of 10. */
+/**
+ * Whether a window of this size is still too large after a time in which the CPU lags, and requests
+ * take 400 ms instead of 10.
+ */
 function isTooLargeAfter(slowMs: number, size: number): boolean {
   const window = new RequestWindow()
   window.size = size

@@ -7,7 +7,10 @@ import { record } from './words.ts'
 const HOUR = 3_600_000
 const NOW = 1_900_000_000_000
 
-/** In how many milliseconds a timer is due that was set by a clock which was then set back by `backMs`. */
+/**
+ * In how many milliseconds a timer is due that was set by a clock which was then set back by
+ * `backMs`.
+ */
 function waitOf(backMs: number, wait: number, every?: number): number {
   const writtenAt = NOW + backMs
   const timer = {
@@ -27,7 +30,8 @@ function waitOf(backMs: number, wait: number, every?: number): number {
 it('a repeating timer ticks at once after the clocks were set back, and then in its usual interval', () => {
   assert.equal(waitOf(8 * HOUR, 1_000, 1_000), 0)
   assert.equal(waitOf(8 * HOUR, -5_000, 1_000), 0, 'its tick was late')
-  // As a tick leaves it that did not change the state: the version still seems to come from the future.
+  // As a tick leaves it that did not change the state: the version still seems to come from the
+  // future.
   const versions = record('{a1} a1=x').siblings.map((one) => ({
     ...one,
     writtenAt: NOW + HOUR,

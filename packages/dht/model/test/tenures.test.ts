@@ -1,4 +1,5 @@
-// What a node knows of how long its neighbours have been up. B is nearer to the key than C, and N is 1.
+// What a node knows of how long its neighbours have been up. B is nearer to the key than C, and N
+// is 1.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { firstWord, positionOf } from '../src/positions.ts'

@@ -1,4 +1,5 @@
-// Timers: when they are due, how they are spread, how those of several versions are united, and how they are stored.
+// Timers: when they are due, how they are spread, how those of several versions are united, and how
+// they are stored.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,4 +1,5 @@
-// The encoded form of values: they are decoded as they were encoded, and anything else is refused with a message that says where it is.
+// The encoded form of values: they are decoded as they were encoded, and anything else is refused
+// with a message that says where it is.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encode } from 'cborg'

@@ -1,4 +1,5 @@
-// Numbers, texts and bytes as they are written and read, and the exact bytes of some messages, as packages/dht/model/wire.md shows them.
+// Numbers, texts and bytes as they are written and read, and the exact bytes of some messages, as
+// packages/dht/model/wire.md shows them.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
@@ -183,7 +184,8 @@ describe('golden bytes', () => {
       },
       `01 02 01 01 6b 8c 02 6178 01 ${A} 02 08 01 41 01`
     ],
-    // Whoever knows no conditions reads a put that is pinned to code which no object has, and does not make it.
+    // Whoever knows no conditions reads a put that is pinned to code which no object has, and does
+    // not make it.
     [
       'delete on a condition',
       {

@@ -1,6 +1,7 @@
 // A notation for records, so that a test reads as the thing it is about:
 //
-//   {a2 b1} a2=cart b1=†        the vector, then the siblings: each with the dot that wrote it; † is a tombstone
+//   {a2 b1} a2=cart b1=†        the vector, then the siblings: each with the dot that wrote it; †
+//                               is a tombstone
 //   {a2@10 b1@900} a2=cart      entries with times, in seconds
 //   {a1} a1=cart/5.3.3          an object with a quorum of its own
 //   {a1} a1=cart!get.update     an active object: its code defines onGet and onUpdate

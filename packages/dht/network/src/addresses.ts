@@ -1,5 +1,5 @@
-// Validates multiaddrs (libp2p's addresses, such as /ip4/10.0.0.1/tcp/4001) before libp2p uses them: those from operators, so that a mistake gives one clear
-// message, and those from peers.
+// Validates multiaddrs (libp2p's addresses, such as /ip4/10.0.0.1/tcp/4001) before libp2p uses
+// them: those from operators, so that a mistake gives one clear message, and those from peers.
 import { memoize } from '@halley/model'
 import type { PeerId, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -14,7 +14,8 @@ import {
 import { messageOf, NetworkError } from './errors.ts'
 
 /**
- * A cache of parsed addresses. A new peer's addresses are parsed a dozen times while it connects. Few are kept, because each may keep a pooled buffer alive.
+ * A cache of parsed addresses. A new peer's addresses are parsed a dozen times while it connects.
+ * Few are kept, because each may keep a pooled buffer alive.
  * @throws Error if the address is invalid
  */
 export const parsedAddress = memoize(64, (address: string) => multiaddr(address))
@@ -36,12 +37,17 @@ function hasHost(address: Multiaddr): boolean {
   return first !== 'p2p'
 }
 
-/** libp2p would dial Unix sockets too, so a peer could send this node to any program on its machine. */
+/**
+ * libp2p would dial Unix sockets too, so a peer could send this node to any program on its machine.
+ */
 function isUnix(address: Multiaddr): boolean {
   return namesIn(address).includes('unix')
 }
 
-/** The peer that an address names at its end, if there is one. @throws NetworkError BAD_MULTIADDR if that is not a peer id */
+/**
+ * The peer that an address names at its end, if there is one.
+ * @throws NetworkError BAD_MULTIADDR if that is not a peer id
+ */
 export function peerOf(address: Multiaddr): PeerId | undefined {
   const id = address.getComponents().findLast((component) => component.code === CODE_P2P)?.value
   if (id === undefined) return undefined
@@ -73,7 +79,10 @@ export interface WebSocketEndpoint {
 const WEBSOCKET =
   /^\/(?:ip|dns)([46]?)\/([\w.:-]+)\/tcp\/(\d+)\/(ws|wss|tls(?:\/sni\/([\w.-]+))?\/ws)(?:\/p2p\/\w+)?$/
 
-/** Where an address such as /ip4/10.0.0.1/tcp/4002/ws or /dns4/example.org/tcp/443/tls/ws leads. Undefined for other addresses. */
+/**
+ * Where an address such as /ip4/10.0.0.1/tcp/4002/ws or /dns4/example.org/tcp/443/tls/ws leads.
+ * Undefined for other addresses.
+ */
 export function webSocketOf(address: Multiaddr | string): WebSocketEndpoint | undefined {
   const [, family, host, port, scheme, serverName] = WEBSOCKET.exec(address.toString()) ?? []
   if (host === undefined) return undefined
@@ -98,9 +107,9 @@ export function requireListenable(address: Multiaddr, transports: readonly Trans
 }
 
 /**
- * Returns the addresses that a transport can dial. An undialable address is tolerated if the same peer also
- * has a dialable one, because a node may list transports that only it has. It is then left out, unless it has
- * a /tcp port: such an address stays, and its dial fails.
+ * Returns the addresses that a transport can dial. An undialable address is tolerated if the same
+ * peer also has a dialable one, because a node may list transports that only it has. It is then
+ * left out, unless it has a /tcp port: such an address stays, and its dial fails.
  * @throws NetworkError BAD_MULTIADDR for any other address
  */
 export function requireDialable(
@@ -151,8 +160,9 @@ export const PEER_ADDRESSES = 16
 const ADDRESS_CHARACTERS = 400
 
 /**
- * The usable ones among the addresses that a peer names, as text, bytes or multiaddrs. Every address from a peer passes here before it reaches
- * a program or libp2p. One is kept even if no transport of this node can dial it: other nodes ask for it, and all nodes have to agree on which
+ * The usable ones among the addresses that a peer names, as text, bytes or multiaddrs. Every
+ * address from a peer passes here before it reaches a program or libp2p. One is kept even if no
+ * transport of this node can dial it: other nodes ask for it, and all nodes have to agree on which
  * peers have addresses, and so store objects.
  */
 export function peerAddresses(named: readonly unknown[]): Multiaddr[] {
@@ -175,7 +185,10 @@ export function peerAddresses(named: readonly unknown[]): Multiaddr[] {
 /** The code of /udp, as a multiaddr has it. */
 export const UDP_VARINT = 0x9102
 
-/** Like `peerAddresses`, from bytes to text. A lookup meets hundreds of addresses, so the usual kind, IPv4 with a port, is read without libp2p's parser. */
+/**
+ * Like `peerAddresses`, from bytes to text. A lookup meets hundreds of addresses, so the usual
+ * kind, IPv4 with a port, is read without libp2p's parser.
+ */
 export function peerAddressText(bytes: Uint8Array): string | undefined {
   const wordAt = (at: number): number => 256 * bytes[at]! + bytes[at + 1]!
   const isTcp = bytes.length === 8 && bytes[5] === CODE_TCP
@@ -190,12 +203,18 @@ const usableText = memoize(64, (text: string): Multiaddr | undefined => {
   return address && hasHost(address) ? address : undefined
 })
 
-/** Whether libp2p's peer store may take the address, from whichever source. One that it cannot read back would make `all` throw for good. */
+/**
+ * Whether libp2p's peer store may take the address, from whichever source. One that it cannot read
+ * back would make `all` throw for good.
+ */
 export function isStorable(address: Multiaddr): boolean {
   return storedForm(address.toString())?.equals(address) === true
 }
 
-/** The address as it comes back from its bytes. Undefined if it comes back as another or not at all, has an invalid peer id, or is a Unix socket's. */
+/**
+ * The address as it comes back from its bytes. Undefined if it comes back as another or not at all,
+ * has an invalid peer id, or is a Unix socket's.
+ */
 const storedForm = memoize(64, (text: string): Multiaddr | undefined => {
   try {
     const given = parsedAddress(text)
@@ -210,7 +229,10 @@ const storedForm = memoize(64, (text: string): Multiaddr | undefined => {
   }
 })
 
-/** At most PEER_ADDRESSES. The end of the list is kept too, because relay addresses come last and may be the only route. */
+/**
+ * At most PEER_ADDRESSES. The end of the list is kept too, because relay addresses come last and
+ * may be the only route.
+ */
 export function withinLimit<Address>(addresses: readonly Address[]): Address[] {
   return addresses.toSpliced(PEER_ADDRESSES / 2, Math.max(0, addresses.length - PEER_ADDRESSES))
 }

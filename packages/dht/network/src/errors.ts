@@ -1,7 +1,8 @@
 // The errors of the network: one class, with a stable code for each kind of failure.
 //
-// Programs act on a code and operators search for it, so a code never changes its meaning. The message is for people and may change.
-// `details` has the values behind the message, so that no program has to parse it.
+// Programs act on a code and operators search for it, so a code never changes its meaning. The
+// message is for people and may change. `details` has the values behind the message, so that no
+// program has to parse it.
 //
 //     throw new NetworkError('FRAME_TOO_LARGE', 'peer announced 5000000 bytes, the limit is 1048576', { announced, limit })
 import { CodedError } from '@halley/model'
@@ -91,7 +92,10 @@ export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown)
 }
 
-/** Whether a stream could not be opened because the peer has answered that it does not speak the protocol. */
+/**
+ * Whether a stream could not be opened because the peer has answered that it does not speak the
+ * protocol.
+ */
 export function isUnsupportedProtocol(thrown: unknown): boolean {
   return thrown instanceof Error && thrown.name === 'UnsupportedProtocolError'
 }

@@ -1,8 +1,10 @@
 // Closes the connection of a peer that violates a protocol, and reports the fault.
 //
-// Code that meets an invalid message aborts its stream with the error; libp2p does the same when a protocol handler throws. One middleware
-// watches how every stream ends. Timeouts, resets and lost connections are not faults.
-// Nor is anything that happens in identify, in ping, or in the protocols of the embedding program (the one that runs this node).
+// Code that meets an invalid message aborts its stream with the error; libp2p does the same when a
+// protocol handler throws. One middleware watches how every stream ends. Timeouts, resets and lost
+// connections are not faults.
+// Nor is anything that happens in identify, in ping, or in the protocols of the embedding program
+// (the one that runs this node).
 import type { Connection, Libp2p, MessageStream, StreamMessageEvent } from '@libp2p/interface'
 import { messageOf, NetworkError, type NetworkErrorCode } from './errors.ts'
 import { resetClosing } from './libp2p/cut-off.ts'
@@ -52,10 +54,11 @@ function isFault(error: Error): boolean {
 }
 
 /**
- * Aborts a stream once more than this many bytes have arrived while `counts` was true. Returns a function that lifts the limit.
+ * Aborts a stream once more than this many bytes have arrived while `counts` was true. Returns a
+ * function that lifts the limit.
  *
- * The stream's reader must already be attached, or be attached without an intervening `await`: a stream that has any listener buffers
- * nothing.
+ * The stream's reader must already be attached, or be attached without an intervening `await`: a
+ * stream that has any listener buffers nothing.
  */
 export function limitBytes(
   stream: MessageStream,
@@ -65,14 +68,18 @@ export function limitBytes(
   let bytes = 0
   const count = ({ data }: StreamMessageEvent): void => {
     if (counts()) bytes += data.byteLength
-    // The reader gets these bytes first, and must not find the stream aborted in the middle of them.
+    // The reader gets these bytes first, and must not find the stream aborted in the middle of
+    // them.
     if (bytes > max) queueMicrotask(() => stream.abort(violation(`more than ${max} bytes`)))
   }
   stream.addEventListener('message', count)
   return () => stream.removeEventListener('message', count)
 }
 
-/** Wraps one stream's error for aborting another, so that the second stream's peer is not blamed for the fault. */
+/**
+ * Wraps one stream's error for aborting another, so that the second stream's peer is not blamed for
+ * the fault.
+ */
 export function forwardedError(error: unknown): Error {
   return new Error(messageOf(error), { cause: error })
 }

@@ -1,5 +1,5 @@
-// The identity of a node: an Ed25519 key pair. Its public key is the node's peer id. The private key is stored in a file, in libp2p's
-// protobuf encoding.
+// The identity of a node: an Ed25519 key pair. Its public key is the node's peer id. The private
+// key is stored in a file, in libp2p's protobuf encoding.
 
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto'
 import { link, mkdir, rm, unlink, writeFile } from 'node:fs/promises'
@@ -14,7 +14,10 @@ import type { NodeId } from './port.ts'
 
 export interface Identity {
   readonly id: NodeId
-  /** The private key in libp2p's protobuf encoding, as it is stored and as `createLibp2pNetwork` takes it. */
+  /**
+   * The private key in libp2p's protobuf encoding, as it is stored and as `createLibp2pNetwork`
+   * takes it.
+   */
   readonly privateKey: Uint8Array
 }
 
@@ -27,7 +30,10 @@ export function identityFromBytes(privateKey: Uint8Array): Identity {
   return identityOf(parsePrivateKey(privateKey))
 }
 
-/** The identity for a key that the embedding program supplies. @throws NetworkError IDENTITY_INVALID if that is not an Ed25519 private key of libp2p */
+/**
+ * The identity for a key that the embedding program supplies.
+ * @throws NetworkError IDENTITY_INVALID if that is not an Ed25519 private key of libp2p
+ */
 export function identityFromKey(key: PrivateKey): Identity {
   // Programs without types may pass anything, such as a public key, a peer id or bytes.
   if (typeof key?.sign !== 'function' || typeof key.type !== 'string')
@@ -38,10 +44,12 @@ export function identityFromKey(key: PrivateKey): Identity {
 }
 
 /**
- * Reads the identity at `path`, or creates one there with mode 600. If two processes start in a new folder at the same time, both get the
- * same identity: the file is created atomically, and the first writer wins.
+ * Reads the identity at `path`, or creates one there with mode 600. If two processes start in a new
+ * folder at the same time, both get the same identity: the file is created atomically, and the
+ * first writer wins.
  * @param initial the identity for a new file. Default: a random one
- * @throws NetworkError IDENTITY_INVALID if the file is damaged, IDENTITY_FILE if it cannot be read or written
+ * @throws NetworkError IDENTITY_INVALID if the file is damaged, IDENTITY_FILE if it cannot be read
+ *   or written
  */
 export async function loadOrCreateIdentity(path: string, initial?: Identity): Promise<Identity> {
   const stored = await readIdentity(path)
@@ -63,7 +71,8 @@ async function readIdentity(path: string): Promise<Identity | undefined> {
 }
 
 /**
- * Writes an identity to a new file. Returns false if the file exists: an identity is never overwritten.
+ * Writes an identity to a new file. Returns false if the file exists: an identity is never
+ * overwritten.
  * @param hardLink creates a hard link; tests replace it
  */
 export async function saveIdentity(
@@ -87,8 +96,9 @@ export async function saveIdentity(
     try {
       await hardLink(draft, path)
     } catch (error) {
-      // exFAT and some network drives have no hard links, and each system has another error for that. There the file is written in place. A
-      // crash at that moment can leave an incomplete file, which the next start reports as damaged.
+      // exFAT and some network drives have no hard links, and each system has another error for
+      // that. There the file is written in place. A crash at that moment can leave an incomplete
+      // file, which the next start reports as damaged.
       if (codeOf(error) === 'EEXIST') throw error
       await create(path)
     } finally {
@@ -115,7 +125,8 @@ export function parsePrivateKey(bytes: Uint8Array): PrivateKey {
   const { type } = key
   if (type !== 'Ed25519')
     throw invalid(`a node needs an Ed25519 key, this one is ${type}`, { type })
-  // libp2p does not check the stored public key. With a damaged one, no other node would accept this node's signatures.
+  // libp2p does not check the stored public key. With a damaged one, no other node would accept
+  // this node's signatures.
   const derived = createPublicKey(ed25519(key.raw.subarray(0, 32))).export({ format: 'jwk' }).x
   if (Buffer.from(key.publicKey.raw).toString('base64url') !== derived)
     throw invalid('the two halves of the key do not belong together: the file is damaged')
@@ -126,7 +137,10 @@ function identityOf(key: PrivateKey): Identity {
   return { id: peerIdFromPrivateKey(key).toString(), privateKey: privateKeyToProtobuf(key) }
 }
 
-/** Makes Node's key object from the 32 bytes of an Ed25519 private key: its PKCS #8 form is a constant and these bytes. */
+/**
+ * Makes Node's key object from the 32 bytes of an Ed25519 private key: its PKCS #8 form is a
+ * constant and these bytes.
+ */
 function ed25519(seed: Uint8Array) {
   const pkcs8 = Buffer.concat([Buffer.from('302e020100300506032b657004220420', 'hex'), seed])
   return createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' })

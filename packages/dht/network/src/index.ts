@@ -1,4 +1,5 @@
-// What other packages may use of `@halley/network`. Files of this package import each other directly.
+// What other packages may use of `@halley/network`. Files of this package import each other
+// directly.
 
 export { peerAddresses, webSocketOf } from './addresses.ts'
 export {

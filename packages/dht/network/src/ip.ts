@@ -1,8 +1,9 @@
-// IP addresses as text, and the address of an HTTP client behind reverse proxies. The gateway, the tracker and the applications of
-// `halley serve` all use this file, which does not load libp2p.
+// IP addresses as text, and the address of an HTTP client behind reverse proxies. The gateway, the
+// tracker and the applications of `halley serve` all use this file, which does not load libp2p.
 //
-// A proxy appends the address of its own client to a header such as `X-Forwarded-For`. Any client can write that header too, so an entry (a hop)
-// is trusted only if it comes from a proxy that the operator has listed. The hops are therefore read from the right:
+// A proxy appends the address of its own client to a header such as `X-Forwarded-For`. Any client
+// can write that header too, so an entry (a hop) is trusted only if it comes from a proxy that the
+// operator has listed. The hops are therefore read from the right:
 //
 //   X-Forwarded-For: 192.0.2.66, 203.0.113.9, 10.0.0.2     from 10.0.0.1, with 10.0.0.0/8 listed  ─►  203.0.113.9
 import type { IncomingHttpHeaders } from 'node:http'
@@ -22,7 +23,10 @@ export function ipText(bytes: Uint8Array): string {
   return new ipaddr.IPv6([...bytes]).toRFC5952String()
 }
 
-/** The canonical text of a valid address. An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, which becomes `192.0.2.1`. */
+/**
+ * The canonical text of a valid address. An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`,
+ * which becomes `192.0.2.1`.
+ */
 export function canonicalIp(ip: string): string {
   if (!ip.includes(':')) return ip
   // A dual-stack tracker sees this spelling with every packet, so it skips the parser.
@@ -80,7 +84,8 @@ export function hopsIn(header: string): string[] {
 }
 
 /**
- * The client's address. Undefined if the connection is gone, or if a listed proxy has written something else, such as `unknown`.
+ * The client's address. Undefined if the connection is gone, or if a listed proxy has written
+ * something else, such as `unknown`.
  * @param remote the remote address of the connection
  * @param hops from the header that the caller trusts
  */
@@ -97,7 +102,9 @@ export function clientBehind(
   return address
 }
 
-/** The address in a hop. Some proxies append the port, and then write an IPv6 address in brackets. */
+/**
+ * The address in a hop. Some proxies append the port, and then write an IPv6 address in brackets.
+ */
 export function addressIn(hop: string): string | undefined {
   const [, bracketed, beforePort] = /^\[([^\]]*)\](?::\d+)?$|^([^:]*):\d+$/.exec(hop) ?? []
   const address = bracketed ?? beforePort ?? hop

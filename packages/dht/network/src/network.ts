@@ -1,10 +1,14 @@
-// The network over libp2p: implements the `Network` interface (port.ts) by putting these parts together.
+// The network over libp2p: implements the `Network` interface (port.ts) by putting these parts
+// together.
 //
 //     cluster/   admits only nodes of the same cluster, and tells homes from visiting nodes
-//     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what the embedding program adds
+//     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound
+//                connections, and what the embedding program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
-//     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6
-//     peers/     presence: who is connected, and redials lost peers · directory: their addresses · idle: closes unused connections
+//     reach/     whether others can dial this node; relays for nodes that nobody can dial, and
+//                between IPv4 and IPv6
+//     peers/     presence: who is connected, and redials lost peers · directory: their addresses ·
+//                idle: closes unused connections
 //     overlay/   finds the nodes nearest to a key
 //     datagrams/ lookups by UDP, which need no connection
 
@@ -96,11 +100,15 @@ import { Upnp } from './reach/upnp.ts'
 const AGENT = 'halley'
 /** `revision` changes at least this often (port.ts). */
 const REVISION_MS = 60_000
-/** How long a peer has to answer the probe (a test read, peers/probe.ts) before it is asked again, in milliseconds. */
+/**
+ * How long a peer has to answer the probe (a test read, peers/probe.ts) before it is asked again,
+ * in milliseconds.
+ */
 const PROBE_MS = 2_000
 /**
- * How long a node that restarts waits for its first lookup, in milliseconds. A silent peer delays the lookup for seconds. The node dials the
- * peers of its previous run anyway, and they may need it for a majority.
+ * How long a node that restarts waits for its first lookup, in milliseconds. A silent peer delays
+ * the lookup for seconds. The node dials the peers of its previous run anyway, and they may need it
+ * for a majority.
  */
 const REJOIN_MS = 500
 
@@ -108,15 +116,25 @@ const REJOIN_MS = 500
 export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, number>> {
   /** A libp2p Ed25519 private key in protobuf bytes; see `identity.ts`. */
   readonly privateKey: Uint8Array
-  /** Multiaddrs to listen on, for example `/ip4/0.0.0.0/tcp/4001`; port 0 lets the system choose. */
+  /**
+   * Multiaddrs to listen on, for example `/ip4/0.0.0.0/tcp/4001`; port 0 lets the system choose.
+   */
   readonly listen: readonly string[]
-  /** The ports that `onListening` reported in the previous run. They are tried first where `listen` has port 0. */
+  /**
+   * The ports that `onListening` reported in the previous run. They are tried first where `listen`
+   * has port 0.
+   */
   readonly lastPorts?: readonly number[]
-  /** Addresses of nodes in the network. With `/p2p/…` at the end, only that node may answer there. They are dialled until they answer. */
+  /**
+   * Addresses of nodes in the network. With `/p2p/…` at the end, only that node may answer there.
+   * They are dialled until they answer.
+   */
   readonly bootstrap: readonly string[]
   /** Nodes known in the previous run, with their addresses. They are dialled like lost peers. */
   readonly met?: ReadonlyMap<NodeId, readonly string[]>
-  /** The addresses to advertise, if they differ from those listened on, as behind a port mapping. */
+  /**
+   * The addresses to advertise, if they differ from those listened on, as behind a port mapping.
+   */
   readonly announce?: readonly string[]
   /** The agent string that this node reports. Default: `halley`. */
   readonly agent?: string
@@ -126,7 +144,10 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly mdns?: boolean
   /** Transports besides the built-in ones. */
   readonly transports?: readonly TransportFactory[]
-  /** Services besides the built-in ones. If one throws while it stops, `stop` closes everything and then rejects. */
+  /**
+   * Services besides the built-in ones. If one throws while it stops, `stop` closes everything and
+   * then rejects.
+   */
   readonly services?: ServiceFactories
   /** The cluster of the node. Default: one that all networks without this option share. */
   readonly cluster?: ClusterOptions
@@ -136,9 +157,10 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
 }
 
 /**
- * Starts a network. If there are nodes to join, this waits up to `joinTimeoutMs` until one has answered and the neighbours are known. If
- * none answers, this node starts alone and keeps trying.
- * @throws NetworkError IDENTITY_INVALID, BAD_MULTIADDR, BAD_OPTION, PORT_IN_USE, LISTEN_FAILED, SERVICE_FAILED
+ * Starts a network. If there are nodes to join, this waits up to `joinTimeoutMs` until one has
+ * answered and the neighbours are known. If none answers, this node starts alone and keeps trying.
+ * @throws NetworkError IDENTITY_INVALID, BAD_MULTIADDR, BAD_OPTION, PORT_IN_USE, LISTEN_FAILED,
+ *   SERVICE_FAILED
  */
 export async function createLibp2pNetwork(
   options: Libp2pNetworkOptions
@@ -241,7 +263,10 @@ class Libp2pNetwork implements Network {
   readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
   readonly #events: NetworkEvents
-  /** Access control runs the handshake of each connection. The roster has the homes that this node knows. */
+  /**
+   * Access control runs the handshake of each connection. The roster has the homes that this node
+   * knows.
+   */
   readonly #access: AccessControl
   readonly #roster: Roster
   readonly #role: OwnRole
@@ -252,14 +277,20 @@ class Libp2pNetwork implements Network {
   readonly #presence: Presence
   readonly #idle: IdleConnections
   readonly #overlay: Overlay
-  /** `#dialBack` has peers test whether this node can be dialled. `#moves` detects connections that died silently. `#punch` opens direct ones through NAT. */
+  /**
+   * `#dialBack` has peers test whether this node can be dialled. `#moves` detects connections that
+   * died silently. `#punch` opens direct ones through NAT.
+   */
   readonly #dialBack: DialBack
   readonly #reachability: Reachability
   readonly #relay: Relay
   readonly #bridges: Bridges
   readonly #moves: Moves
   readonly #punch: Punch
-  /** The address of each connection that this node has dialled directly. `peers` is called too often to parse it each time. */
+  /**
+   * The address of each connection that this node has dialled directly. `peers` is called too often
+   * to parse it each time.
+   */
   readonly #dialledAt = new WeakMap<Connection, string>()
   #upnp: Upnp | undefined
   #stopped: Promise<void> | undefined
@@ -357,7 +388,8 @@ class Libp2pNetwork implements Network {
         onBytesOf(connection, delayed)
         void this.#punch.prepare(connection)
       } else if (this.#presence.hasParted(peer)) {
-        // A request waits for this connection, which on a long route takes more time than a peer has for an answer.
+        // A request waits for this connection, which on a long route takes more time than a peer
+        // has for an answer.
         delayed()
         setTimeout(onBytesOf(connection, delayed), tuning.dialTimeoutMs).unref()
       }
@@ -368,7 +400,8 @@ class Libp2pNetwork implements Network {
       host.addEventListener(event, () => this.#changed())
     this.#idle = new IdleConnections(host, tuning, {
       homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
-      // Members of a ring keep idle connections, because they watch each other. So does an unreachable node, which peers could redial only by a relay.
+      // Members of a ring keep idle connections, because they watch each other. So does an
+      // unreachable node, which peers could redial only by a relay.
       mayPart: (peer) =>
         cluster?.placement === 'xor' &&
         this.#presence.mayPart(peer) &&
@@ -560,15 +593,17 @@ class Libp2pNetwork implements Network {
     await host.handle(MOVED_PROTOCOL, (...from) => this.#moves.accept(...from), few)
     await host.handle(PARTING_PROTOCOL, (...from) => this.#idle.accept(...from), few)
     await host.handle(PUNCH_PROTOCOL, (...from) => this.#punch.accept(...from), few)
-    // The limit is not `relayConnections`, because it also applies to the streams by which this node reaches peers through another relay.
+    // The limit is not `relayConnections`, because it also applies to the streams by which this
+    // node reaches peers through another relay.
     const many = streamLimit(this.#tuning.maxConnections)
     if (this.#tuning.relayConnections > 0)
       await host.handle(RELAY_PROTOCOL, (...from) => this.#relay.accept(...from), many)
   }
 
   /**
-   * Opens the UDP ports: for lookups beside each plain TCP port, and beside the first port of each IP version so that peers can learn
-   * their addresses for hole punching. That of IPv4 is also the one for UPnP.
+   * Opens the UDP ports: for lookups beside each plain TCP port, and beside the first port of each
+   * IP version so that peers can learn their addresses for hole punching. That of IPv4 is also the
+   * one for UPnP.
    */
   async openPorts(
     listen: readonly string[],
@@ -603,7 +638,8 @@ class Libp2pNetwork implements Network {
     const lost = [...met].filter(([peer]) => peer !== this.self)
     this.#hasMetOthers = lost.length > 0
     const isFirst = bootstrap.length === 0 && lost.length === 0
-    // A node that has nobody to join generates the cluster's id at once. Any other waits for the id of its peers.
+    // A node that has nobody to join generates the cluster's id at once. Any other waits for the id
+    // of its peers.
     this.#access.expectId(isFirst && !mdns ? undefined : () => this.#presence.hasTriedBootstrap)
     if (isFirst) return
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -613,7 +649,8 @@ class Libp2pNetwork implements Network {
       if (joinTimeoutMs >= dialTimeoutMs) this.#presence.reportUnanswered()
       resolve()
     }, joinTimeoutMs)
-    // The nodes of the previous run may be gone. So the start waits longer only if one is there, or if the operator has named others.
+    // The nodes of the previous run may be gone. So the start waits longer only if one is there, or
+    // if the operator has named others.
     const isAlone = (): boolean =>
       !this.hasReachedAddress && this.#host.getConnections().length === 0
     const alone = setTimeout(() => bootstrap.length === 0 && isAlone() && resolve(), REJOIN_MS)
@@ -665,7 +702,8 @@ class Libp2pNetwork implements Network {
       if (connection.direct) direct.add(id)
       const address = this.#dialledAt.get(connection)
       if (address !== undefined) dialled.set(id, address)
-      // libp2p measures by the wall clock, so a value may be nonsense if that clock was set in the meantime.
+      // libp2p measures by the wall clock, so a value may be nonsense if that clock was set in the
+      // meantime.
       if (rtt !== undefined && rtt >= 0 && rtt <= this.#tuning.dialTimeoutMs) rtts.set(id, rtt)
     }
     const view = (id: NodeId, known: readonly string[], connected: boolean): PeerView => {
@@ -741,9 +779,13 @@ class Libp2pNetwork implements Network {
     })
   }
 
-  /** How many neighbours the join has heard of, but not reached: a full bucket if it could not ask, and infinite while no bootstrap node has answered. */
+  /**
+   * How many neighbours the join has heard of, but not reached: a full bucket if it could not ask,
+   * and infinite while no bootstrap node has answered.
+   */
   get unmet(): number {
-    // The network behind a silent bootstrap address may have all the data, if the nodes that have answered have none.
+    // The network behind a silent bootstrap address may have all the data, if the nodes that have
+    // answered have none.
     const awaitsNetwork =
       this.#presence.awaitsBootstrap &&
       [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')
@@ -773,7 +815,9 @@ class Libp2pNetwork implements Network {
     await this.#services.during(() => this.#host.stop())
   }
 
-  /** Dials nodes that announce themselves on the local network, until enough nodes are connected. */
+  /**
+   * Dials nodes that announce themselves on the local network, until enough nodes are connected.
+   */
   #dialDiscovered(): void {
     this.#host.addEventListener('peer:discovery', ({ detail }) => {
       // libp2p reports each node only once, so the redialer continues until it answers.

@@ -1,8 +1,11 @@
-// Answers the pings of a WebSocket in bounded memory. `ws` would queue a pong for each, even for a client that reads none of them.
-// The server needs the option `autoPong: false`.
+// Answers the pings of a WebSocket in bounded memory. `ws` would queue a pong for each, even for a
+// client that reads none of them. The server needs the option `autoPong: false`.
 import type { WebSocket } from 'ws'
 
-/** Pongs that may wait for the client. Beyond them only the latest ping is answered, as RFC 6455 allows (section 5.5.3). */
+/**
+ * Pongs that may wait for the client. Beyond them only the latest ping is answered, as RFC 6455
+ * allows (section 5.5.3).
+ */
 const MAX_UNSENT = 16
 
 export function answerPings(socket: WebSocket): void {

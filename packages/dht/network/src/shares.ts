@@ -1,4 +1,5 @@
-// Tells who is charged for a connection when limited slots, such as those of a relay, are shared fairly. The "holders" are its peer and its IP address.
+// Tells who is charged for a connection when limited slots, such as those of a relay, are shared
+// fairly. The "holders" are its peer and its IP address.
 import { isIPv6 } from 'node:net'
 import type { Holder } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
@@ -14,7 +15,10 @@ export function holdersOf({
   return [`peer ${remotePeer.toString()}`, sourceOf(remoteAddr)]
 }
 
-/** The IP address at the far end of a connection; for a relayed one, that of the relay. An IPv6 /64 is one address: a machine has all of it. */
+/**
+ * The IP address at the far end of a connection; for a relayed one, that of the relay. An IPv6 /64
+ * is one address: a machine has all of it.
+ */
 export function sourceOf(address: Multiaddr | string): Holder {
   const [, , host = ''] = address.toString().split('/')
   const isIPv4Mapped = host.startsWith('::ffff:')

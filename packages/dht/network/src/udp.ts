@@ -1,7 +1,9 @@
-// Listens on a UDP port, for the node and for every server of the project. Each packet is sent with one call, and without a DNS lookup.
+// Listens on a UDP port, for the node and for every server of the project. Each packet is sent with
+// one call, and without a DNS lookup.
 //
-// An answer has to come from the address that was asked, or clients and NATs drop it. Node.js does not tell at which address a wildcard socket
-// has received a packet. So each address of the machine gets a socket of its own beside the wildcard's, as in DNS and NTP servers.
+// An answer has to come from the address that was asked, or clients and NATs drop it. Node.js does
+// not tell at which address a wildcard socket has received a packet. So each address of the machine
+// gets a socket of its own beside the wildcard's, as in DNS and NTP servers.
 import { createSocket, type SocketOptions } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -10,7 +12,10 @@ import { every, guarded } from '@halley/clock'
 import { LruMap } from '@halley/model'
 import { machineAddresses } from './machine.ts'
 
-/** Gets a packet, its source, and the local address that it was sent to, if the listener has several. */
+/**
+ * Gets a packet, its source, and the local address that it was sent to, if the listener has
+ * several.
+ */
 export type UdpReceiver = (
   packet: Buffer,
   from: {
@@ -25,9 +30,15 @@ export type UdpReceiver = (
 export interface UdpOptions {
   /** Called if the receiver throws or rejects. */
   readonly onFault: (error: unknown) => void
-  /** Whether a listener on IPv6 also receives IPv4, if the system allows it. Such a source may look like `::ffff:192.0.2.1`. */
+  /**
+   * Whether a listener on IPv6 also receives IPv4, if the system allows it. Such a source may look
+   * like `::ffff:192.0.2.1`.
+   */
   readonly isDualStack?: boolean
-  /** Whether a packet without `via` leaves from the address to which its destination has last sent. This holds for 65,536 destinations. */
+  /**
+   * Whether a packet without `via` leaves from the address to which its destination has last sent.
+   * This holds for 65,536 destinations.
+   */
   readonly remembers?: boolean
   /** Closes the listener. */
   readonly signal?: AbortSignal
@@ -58,7 +69,10 @@ export interface UdpListener {
     },
     onSent?: (error: Error | null) => void
   ): void
-  /** Lets the kernel queue only about this many small packets, and drop further ones. `Infinity` restores the default. */
+  /**
+   * Lets the kernel queue only about this many small packets, and drop further ones. `Infinity`
+   * restores the default.
+   */
   limitQueue?(packets: number): void
   /** Stops listening. */
   close(): Promise<void>
@@ -66,7 +80,10 @@ export interface UdpListener {
 
 /** Buffer for packets that arrive while the event loop is busy. The kernel may allow less. */
 const RECEIVE_BYTES = 1 << 22
-/** What a small packet takes of that buffer. Linux charges twice as much, but also doubles the size that it is asked for. */
+/**
+ * What a small packet takes of that buffer. Linux charges twice as much, but also doubles the size
+ * that it is asked for.
+ */
 const PACKET_BYTES = 416
 /** How often the machine's addresses are read, since a floating one may arrive at any time. */
 const ADDRESSES_MS = 1_000
@@ -117,7 +134,8 @@ async function openAtEachAddress(
         lastAsked?.set(`${from.address} ${from.port}`, ip)
         return received(packet, from, ip)
       }
-      // A new IPv6 address cannot be bound at once. The wildcard serves it until a later try succeeds.
+      // A new IPv6 address cannot be bound at once. The wildcard serves it until a later try
+      // succeeds.
       const socket = await openSocket({ ...local, ip }, receivedHere, { onFault }, SHARED).catch(
         () => undefined
       )
@@ -176,7 +194,8 @@ async function openSocket(
     socket.close()
     throw error
   })
-  // The kernel reports here that an earlier packet could not be delivered, which is not an error of the socket.
+  // The kernel reports here that an earlier packet could not be delivered, which is not an error of
+  // the socket.
   socket.on('error', () => {})
   socket.on('message', (packet, from) => {
     try {
@@ -195,7 +214,8 @@ async function openSocket(
       try {
         socket.send(packet, port, family === 6 && !ip.includes(':') ? `::ffff:${ip}` : ip, sent)
       } catch (error) {
-        // Node throws for port 0, which others can name, and for a socket that was closed while the answer was prepared.
+        // Node throws for port 0, which others can name, and for a socket that was closed while the
+        // answer was prepared.
         sent?.(error as Error)
       }
     },

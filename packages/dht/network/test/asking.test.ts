@@ -1,4 +1,5 @@
-// Whom a node asks by datagram, whom it tests, and what it makes of an answer. The parts are real, but for the host and the exchange of packets.
+// Whom a node asks by datagram, whom it tests, and what it makes of an answer. The parts are real,
+// but for the host and the exchange of packets.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { Roster, targetOf } from '@halley/membership'

@@ -30,8 +30,8 @@ const MOST_NAMED = 2 * BUCKET_SIZE
 const madeUpId = (): Buffer => Buffer.concat([Buffer.of(0, 36, 8, 1, 18, 32), randomBytes(32)])
 
 /**
- * Lets a node look a key up, while a plain kad-dht peer names `count` made-up nodes in each response. Their address is a port that hangs
- * up. Resolves to how often that was dialled.
+ * Lets a node look a key up, while a plain kad-dht peer names `count` made-up nodes in each
+ * response. Their address is a port that hangs up. Resolves to how often that was dialled.
  *
  * @param count undefined: the peer never responds
  */

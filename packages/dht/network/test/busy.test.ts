@@ -1,4 +1,5 @@
-// Peers that are too slow to answer the first question. libp2p asks only once, so this node has to ask again.
+// Peers that are too slow to answer the first question. libp2p asks only once, so this node has to
+// ask again.
 import assert from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import type { StreamHandler } from '@libp2p/interface'

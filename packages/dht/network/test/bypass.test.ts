@@ -1,4 +1,5 @@
-// Small frames bypass yamux between real nodes, and keep their order, their backpressure and their protection.
+// Small frames bypass yamux between real nodes, and keep their order, their backpressure and their
+// protection.
 import assert from 'node:assert/strict'
 import { after, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -53,7 +54,10 @@ async function connect(t: TestContext, route = 'TCP', options: Tuning = {}) {
   return [sideOf(t, near, far), sideOf(t, far, near)] as const
 }
 
-/** Sends frames one by one, and in both directions, so that each invitation has arrived when this ends. */
+/**
+ * Sends frames one by one, and in both directions, so that each invitation has arrived when this
+ * ends.
+ */
 async function converse(
   sides: Awaited<ReturnType<typeof connect>>,
   rounds = READS_BEFORE_INVITATION + 2

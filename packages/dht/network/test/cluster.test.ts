@@ -51,7 +51,9 @@ async function connected(...nodes: readonly Started[]): Promise<void> {
         await a.recorder.until('each other', () => a.recorder.connected.has(b.network.self))
 }
 
-/** Both are told why, once, although the one that knows the other's address tries again and again. */
+/**
+ * Both are told why, once, although the one that knows the other's address tries again and again.
+ */
 async function refused(clash: string, joining: Started, other: Started): Promise<void> {
   for (const [one, peer] of [
     [joining, other],

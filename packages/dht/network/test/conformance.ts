@@ -1,4 +1,5 @@
-// What every implementation of the network port must do. The tests of both implementations run this suite.
+// What every implementation of the network port must do. The tests of both implementations run this
+// suite.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { nearest } from '../src/overlay/nearest.ts'
@@ -14,7 +15,9 @@ export interface Limits {
 /** How a twin makes nodes. All nodes of one world know each other, by way of the first. */
 export interface World {
   start(recorder: Recorder, limits?: Limits): Promise<Network>
-  /** A node outside this process, or as good as: it sends every frame back, and dies without a word. */
+  /**
+   * A node outside this process, or as good as: it sends every frame back, and dies without a word.
+   */
   startEcho(): Promise<{ readonly id: NodeId; kill(): void }>
   /** A well-formed id at which nobody is. */
   readonly nobody: NodeId

@@ -35,7 +35,8 @@ async function connectOver(route: string) {
     'the meeting'
   )
   const connection = near.host.getConnections(far.host.peerId)[0] as Connection
-  // Yamux widens its windows once it knows the round trip, and the first heartbeat comes at a random time. BEYOND_WINDOW would then fit.
+  // Yamux widens its windows once it knows the round trip, and the first heartbeat comes at a
+  // random time. BEYOND_WINDOW would then fit.
   for (const { timeline } of far.host.getConnections())
     Object.assign(byTimeline.get(timeline)!.muxer, { getRTT: () => -1 })
   const accepted: Stream[] = []

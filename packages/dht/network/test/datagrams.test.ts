@@ -1,4 +1,5 @@
-// Lookups by datagram among real nodes. A visiting node needs no neighbours, so it shows in a small network what every node does in a large one.
+// Lookups by datagram among real nodes. A visiting node needs no neighbours, so it shows in a small
+// network what every node does in a large one.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
@@ -50,7 +51,10 @@ async function udpSocket(t: TestContext, port = 0) {
   return socket
 }
 
-/** A node whose UDP port another program has, which answers nothing. The TCP port of that number may be in use. */
+/**
+ * A node whose UDP port another program has, which answers nothing. The TCP port of that number may
+ * be in use.
+ */
 function startDeaf(t: TestContext, first: Network): Promise<Network> {
   return eventually(async () =>
     start(first, { listen: [`/ip4/127.0.0.1/tcp/${(await udpSocket(t)).address().port}`] })
@@ -78,7 +82,10 @@ async function visit(
 
 const portOf = (node: Network) => endpointOf(node.addresses()[0]!).port
 
-/** Asks on terms that do not come from the node's own code. Resolves to undefined if the node is silent. */
+/**
+ * Asks on terms that do not come from the node's own code. Resolves to undefined if the node is
+ * silent.
+ */
 async function askAsStranger(
   t: TestContext,
   node: Network,

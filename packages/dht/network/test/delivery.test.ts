@@ -1,4 +1,5 @@
-// What a program writes reaches its peer: in frames that a slow line can carry, and before a stop closes the connection.
+// What a program writes reaches its peer: in frames that a slow line can carry, and before a stop
+// closes the connection.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'

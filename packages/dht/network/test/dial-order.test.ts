@@ -1,4 +1,5 @@
-// The order in which a peer's addresses are dialled. The transport here only records them, so nothing is sent.
+// The order in which a peer's addresses are dialled. The transport here only records them, so
+// nothing is sent.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'

@@ -1,5 +1,5 @@
-// A node in its own process, for tests that kill it. It sends every frame back. Arguments: a bootstrap address, or none. It prints its id
-// and its addresses as one line of JSON.
+// A node in its own process, for tests that kill it. It sends every frame back. Arguments: a
+// bootstrap address, or none. It prints its id and its addresses as one line of JSON.
 import { createIdentity } from '../src/identity.ts'
 import { createLibp2pNetwork } from '../src/network.ts'
 import type { Network } from '../src/port.ts'

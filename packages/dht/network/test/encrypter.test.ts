@@ -10,7 +10,10 @@ import { byteStream, multiaddrConnectionPair } from '@libp2p/utils'
 import { encrypter } from '../src/libp2p/encrypter.ts'
 import type { Components } from '../src/libp2p/types.ts'
 
-/** The two ends of a transport, with Halley's encrypter for the first and plain Noise for the second. */
+/**
+ * The two ends of a transport, with Halley's encrypter for the first and plain Noise for the
+ * second.
+ */
 async function ends() {
   const [ownRaw, otherRaw] = multiaddrConnectionPair({ delay: 0 })
   const components = async (): Promise<Components> => {

@@ -114,7 +114,8 @@ describe('frames', () => {
     const decoder = new FrameDecoder(1 << 20)
     const wire = encoded([new Uint8Array(1 << 20)])
     const into: Uint8Array[] = []
-    // CPU time, because other programs may keep the machine busy. Copying all that came before with each piece takes many seconds.
+    // CPU time, because other programs may keep the machine busy. Copying all that came before with
+    // each piece takes many seconds.
     const started = process.cpuUsage()
     for (let offset = 0; offset < wire.length; offset += 16)
       decoder.push(wire.subarray(offset, offset + 16), into)

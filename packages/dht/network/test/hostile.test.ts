@@ -86,7 +86,8 @@ describe('a node under attack', () => {
 
   it('admits others while connections hang half open', async () => {
     const hanging = Array.from({ length: 40 }, probe)
-    // Watched from the start: on a busy machine the victim may have given some up before the newcomer is in.
+    // Watched from the start: on a busy machine the victim may have given some up before the
+    // newcomer is in.
     const cut = hanging.map(
       (socket) => new Promise((resolve) => socket.on('close', resolve).resume())
     )

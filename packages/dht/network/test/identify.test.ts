@@ -6,7 +6,10 @@ import type { Host, HostSettings } from '../src/libp2p/host.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 import { startHost } from './world.ts'
 
-/** A host that identifies each peer, as a node does. `told` has the number of addresses in each answer or push that it got. */
+/**
+ * A host that identifies each peer, as a node does. `told` has the number of addresses in each
+ * answer or push that it got.
+ */
 async function start(t: TestContext, settings: Partial<HostSettings>) {
   const host = await startHost(t, settings)
   await host.handle(HALLEY_PROTOCOL, () => {})

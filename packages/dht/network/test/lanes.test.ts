@@ -1,4 +1,5 @@
-// Small frames pass between the pieces of large ones. Fake streams share a connection that takes one write, and then has to drain.
+// Small frames pass between the pieces of large ones. Fake streams share a connection that takes
+// one write, and then has to drain.
 import assert from 'node:assert/strict'
 import { on } from 'node:events'
 import { test } from 'node:test'
@@ -57,7 +58,8 @@ class PaperConnection {
     if (!this.#spoken.includes(protocol))
       throw Object.assign(new Error('not spoken'), { name: 'UnsupportedProtocolError' })
     const stream = new PaperStream(this, protocol)
-    // The streams for large frames are told first that there is room: the worst case for small ones.
+    // The streams for large frames are told first that there is room: the worst case for small
+    // ones.
     if (protocol === LARGE_PROTOCOL) this.#streams.unshift(stream)
     else this.#streams.push(stream)
     return stream

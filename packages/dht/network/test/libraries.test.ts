@@ -1,5 +1,6 @@
-// What Halley assumes of libp2p and its modules beyond their documentation, checked against the real libraries. Their versions are pinned
-// (test/architecture/pins.test.ts). kad-dht.test.ts, encrypter.test.ts and muxer.test.ts check more.
+// What Halley assumes of libp2p and its modules beyond their documentation, checked against the
+// real libraries. Their versions are pinned (test/architecture/pins.test.ts). kad-dht.test.ts,
+// encrypter.test.ts and muxer.test.ts check more.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
-// Two streams that are opened at the same moment. Fake streams play each order of events, which a real network shows only sometimes.
+// Two streams that are opened at the same moment. Fake streams play each order of events, which a
+// real network shows only sometimes.
 import assert from 'node:assert/strict'
 import { getEventListeners, on } from 'node:events'
 import { describe, it } from 'node:test'
@@ -57,7 +58,9 @@ class PaperStream extends EventTarget {
 const asStream = (stream: PaperStream) => stream as unknown as Stream
 const tick = () => new Promise((resolve) => setImmediate(resolve))
 
-/** Links of a node to one peer; every opened stream waits in `opening` for the test to hand it over. */
+/**
+ * Links of a node to one peer; every opened stream waits in `opening` for the test to hand it over.
+ */
 async function paperLinks(weWin: boolean, lane?: string) {
   const [low, high] = [await createIdentity(), await createIdentity()]
     .map(({ id }) => id)

@@ -1,12 +1,15 @@
-// A network in memory: nodes in one process that implement the `Network` interface (../src/port.ts).
+// A network in memory: nodes in one process that implement the `Network` interface
+// (../src/port.ts).
 //
 //     const hub = createMemoryNetwork()
 //     const a = hub.createNode({ id: 'a', events })
 //     hub.partition([['a', 'b'], ['c']])      // no frames pass between the groups until heal()
-//     hub.kill('c')                           // like SIGKILL: the node is silent, and its peers see the connection break
+//     hub.kill('c')                           // like SIGKILL: the node is silent, and its peers
+//                                             see the connection break
 //
-// It keeps the guarantees of that interface: frames arrive in order and never during `send`, the limits hold, and `closest` is exact. It
-// does not imitate latency, loss or reordering; the simulator (packages/measuring/simulator) does that.
+// It keeps the guarantees of that interface: frames arrive in order and never during `send`, the
+// limits hold, and `closest` is exact. It does not imitate latency, loss or reordering; the
+// simulator (packages/measuring/simulator) does that.
 import { NetworkError } from '../src/errors.ts'
 import { NETWORK_OPTIONS } from '../src/options.ts'
 import { nearest, nodePosition } from '../src/overlay/nearest.ts'
@@ -22,13 +25,19 @@ export interface MemoryNodeOptions {
 }
 
 export interface MemoryHub {
-  /** Adds a node. All nodes of its group are connected with it in the next turn of the event loop. An id may be used again. */
+  /**
+   * Adds a node. All nodes of its group are connected with it in the next turn of the event loop.
+   * An id may be used again.
+   */
   createNode(options: MemoryNodeOptions): Network
   /** Silences a node at once. `closest` still answers with it until `forget` is called. */
   kill(id: NodeId): void
   /** Forgets a killed node, as the network over libp2p does after `forgetAfterMs`. */
   forget(id: NodeId): void
-  /** Separates the nodes into groups. Only nodes of the same group reach each other. Nodes that are in no group form another one. */
+  /**
+   * Separates the nodes into groups. Only nodes of the same group reach each other. Nodes that are
+   * in no group form another one.
+   */
   partition(groups: readonly (readonly NodeId[])[]): void
   heal(): void
 }
@@ -106,7 +115,10 @@ class MemoryNode implements Network {
     return [`/memory/${this.self}/p2p/${this.self}`]
   }
 
-  /** As port.ts says, false means only that too many bytes wait. Other failures are reported as events. */
+  /**
+   * As port.ts says, false means only that too many bytes wait. Other failures are reported as
+   * events.
+   */
   send(to: NodeId, first: Uint8Array, rest?: Uint8Array): boolean {
     if (!this.alive || this.#stopped) return true
     const frame = rest === undefined ? first : Buffer.concat([first, rest])
@@ -122,7 +134,8 @@ class MemoryNode implements Network {
     const bytes = Buffer.from(frame)
     setImmediate(() => {
       this.#queued.set(to, (this.#queued.get(to) ?? 0) - bytes.length)
-      // A frame that is in flight when the connection breaks is lost without a report, as port.ts allows.
+      // A frame that is in flight when the connection breaks is lost without a report, as port.ts
+      // allows.
       if (this.#hub.reach(this, peer) && !peer.#stopped) peer.#events.onFrame(this.self, bytes)
     })
     return true

@@ -1,4 +1,5 @@
-// Peers that send well-formed messages with odd fields. Each loses its connection, is reported, and the node continues.
+// Peers that send well-formed messages with odd fields. Each loses its connection, is reported, and
+// the node continues.
 import assert from 'node:assert/strict'
 import { after, describe, it, type TestContext } from 'node:test'
 import type { Connection, Stream } from '@libp2p/interface'

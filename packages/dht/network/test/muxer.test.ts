@@ -10,7 +10,10 @@ import { until } from '../../../../test/support/wait.ts'
 import { muxer } from '../src/libp2p/muxer.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 
-/** A stream from plain yamux to Halley's. `grants` has the room in each window update without flags that the receiver has sent. */
+/**
+ * A stream from plain yamux to Halley's. `grants` has the room in each window update without flags
+ * that the receiver has sent.
+ */
 async function transfer(t: TestContext) {
   const [outbound, inbound] = multiaddrConnectionPair({ delay: 0 })
   const writes = t.mock.method(inbound, 'send')

@@ -1,4 +1,5 @@
-// A server that is dialled by its name. datagrams.test.ts has its lookups, and `npm run nat -- visitors` has hole punching.
+// A server that is dialled by its name. datagrams.test.ts has its lookups, and
+// `npm run nat -- visitors` has hole punching.
 import assert from 'node:assert/strict'
 import dns from 'node:dns/promises'
 import { test } from 'node:test'

@@ -70,7 +70,8 @@ const damage = fc
     return bit < 8 ? packet.with(at, packet[at]! ^ (1 << bit)) : packet.subarray(0, at)
   })
 
-// The vector for Noise_NKpsk0_25519_ChaChaPoly_SHA256 in vectors/cacophony.txt of https://github.com/haskell-cryptography/cacophony.
+// The vector for Noise_NKpsk0_25519_ChaChaPoly_SHA256 in vectors/cacophony.txt of
+// https://github.com/haskell-cryptography/cacophony.
 test('the handshake matches Noise’s published vector', (t) => {
   const hex = (text: string) => Buffer.from(text, 'hex')
   const secretOf = (text: string) =>

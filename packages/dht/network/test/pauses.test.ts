@@ -6,7 +6,10 @@ import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { Pauses } from '../src/peers/pauses.ts'
 
-/** Returns the seconds after which a silent connection is given up, if its timeout is ten. @param serve absent: nobody listens */
+/**
+ * Returns the seconds after which a silent connection is given up, if its timeout is ten.
+ * @param serve absent: nobody listens
+ */
 async function keptFor(
   t: TestContext,
   serve?: (socket: Socket) => void,

@@ -1,5 +1,5 @@
-// Nodes that nobody can dial: they find that out, and reach each other through relays. Here they cannot be dialled because they do not
-// listen. `npm run nat` has routers.
+// Nodes that nobody can dial: they find that out, and reach each other through relays. Here they
+// cannot be dialled because they do not listen. `npm run nat` has routers.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
@@ -71,7 +71,8 @@ it('a node that others can dial leaves a busy peer alone for a minute', async (t
   const asked = () =>
     ask.mock.calls.filter((call) => `${call.arguments[0]?.remotePeer}` === relay.self).length
   const before = asked()
-  // Each new peer makes the node check its reachability. The first also proves it, so the node gives up its relay before the second comes.
+  // Each new peer makes the node check its reachability. The first also proves it, so the node
+  // gives up its relay before the second comes.
   for (let peers = 0; peers < 2; peers++) {
     const other = await startNode(new Recorder(), {
       listen: [],

@@ -1,4 +1,5 @@
-// The rules for each IP version, with scripted peers. Nothing is sent. `npm run nat -- rented-servers` has real ones.
+// The rules for each IP version, with scripted peers. Nothing is sent.
+// `npm run nat -- rented-servers` has real ones.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -13,7 +14,10 @@ const at = (version: 4 | 6, host: number, port = 4001): string =>
   version === 4 ? `/ip4/12.${host}.0.2/tcp/${port}` : `/ip6/2d00:${host}::2/tcp/${port}`
 const [OWN_4, OWN_6, LOOPBACK] = [at(4, 1), at(6, 1), '/ip4/127.0.0.1/tcp/4001']
 
-/** A server that listens on wildcards, so that libp2p advertises only its loopback address. @param open where a dial-back succeeds */
+/**
+ * A server that listens on wildcards, so that libp2p advertises only its loopback address.
+ * @param open where a dial-back succeeds
+ */
 function server(
   t: TestContext,
   open: string[],

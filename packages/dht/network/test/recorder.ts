@@ -1,5 +1,6 @@
-// The callbacks of a network's owner, for tests. It records what it is told, and a test can wait until a condition holds. The condition is
-// checked at every event, so no test needs a sleep. If the time runs out, the error shows all events so far.
+// The callbacks of a network's owner, for tests. It records what it is told, and a test can wait
+// until a condition holds. The condition is checked at every event, so no test needs a sleep. If
+// the time runs out, the error shows all events so far.
 import type { NetworkError } from '../src/errors.ts'
 import type { ClusterClash, NetworkEvents, NodeId } from '../src/port.ts'
 
@@ -68,7 +69,10 @@ export class Recorder implements NetworkEvents {
     return this.frames.map(({ frame }) => Buffer.from(frame).toString())
   }
 
-  /** Resolves when `condition` holds; examined now and after every event. The limit is for a machine whose cores are busy. */
+  /**
+   * Resolves when `condition` holds; examined now and after every event. The limit is for a machine
+   * whose cores are busy.
+   */
   until(what: string, condition: () => boolean, deadlineMs = 60_000): Promise<void> {
     if (condition()) return Promise.resolve()
     return new Promise((resolve, reject) => {

@@ -1,4 +1,5 @@
-// Nodes that stop, restart, get lost and come back, and nodes that connect to each other at the same moment.
+// Nodes that stop, restart, get lost and come back, and nodes that connect to each other at the
+// same moment.
 import assert from 'node:assert/strict'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
@@ -267,7 +268,8 @@ describe('a peer', () => {
 
   it('that nobody introduced is found through the overlay', async () => {
     const [atSeed, atA, atB] = [new Recorder(), new Recorder(), new Recorder()]
-    // A node that has not joined yet knows nobody whom it could ask; on a busy machine joining takes a while.
+    // A node that has not joined yet knows nobody whom it could ask; on a busy machine joining
+    // takes a while.
     const patient: Tuning = { joinTimeoutMs: 60_000, dialTimeoutMs: 60_000 }
     const seed = await startNode(atSeed, patient)
     const a = await startNode(atA, { ...patient, bootstrap: seed.addresses() })

@@ -1,4 +1,5 @@
-// A punched connection continues on another UDX stream after a timeout. `npm run nat -- gaps` lets real ones time out.
+// A punched connection continues on another UDX stream after a timeout. `npm run nat -- gaps` lets
+// real ones time out.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { it, type TestContext } from 'node:test'

@@ -1,5 +1,6 @@
-// Counts the round trips of a new connection. Its bytes pass in only one direction at a time, and the test changes the direction once
-// all that the flight should bring about has happened. So a further step would end in a wait that fails, and a slow machine changes nothing.
+// Counts the round trips of a new connection. Its bytes pass in only one direction at a time, and
+// the test changes the direction once all that the flight should bring about has happened. So a
+// further step would end in a wait that fails, and a slow machine changes nothing.
 import assert from 'node:assert/strict'
 import { afterEach, describe, it, type TestContext } from 'node:test'
 import type { MessageStream } from '@libp2p/interface'
@@ -109,13 +110,19 @@ function halfDuplex(t: TestContext, { services: { upgrader } }: Host) {
   }
 }
 
-/** Returns whether both ends together have sent so many introductions, greetings and proofs from now on. */
+/**
+ * Returns whether both ends together have sent so many introductions, greetings and proofs from now
+ * on.
+ */
 function countMessages(t: TestContext): (count: number) => boolean {
   const { mock } = t.mock.method(Exchange.prototype, 'send')
   return (count) => mock.callCount() >= count
 }
 
-/** The protocols of the streams that access control lets through from now on, apart from those that are open to everybody. */
+/**
+ * The protocols of the streams that access control lets through from now on, apart from those that
+ * are open to everybody.
+ */
 function admittedStreams(host: Host): string[] {
   const protocols: string[] = []
   host.use((stream, connection, next) => {

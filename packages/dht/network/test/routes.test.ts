@@ -1,4 +1,5 @@
-// Every route carries everything: one list of tests, over TCP, WebSocket, a relay and a punched hole.
+// Every route carries everything: one list of tests, over TCP, WebSocket, a relay and a punched
+// hole.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { after, afterEach, before, describe, it } from 'node:test'
@@ -36,7 +37,10 @@ async function echo(stream: Stream): Promise<void> {
   await stream.close()
 }
 
-/** Writes pieces for as long as the stream takes them, until `end` is called. That resolves to their bytes. */
+/**
+ * Writes pieces for as long as the stream takes them, until `end` is called. That resolves to their
+ * bytes.
+ */
 function flood(stream: Stream) {
   const state = { bytes: 0, isOver: false }
   const writing = (async () => {
@@ -79,7 +83,10 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
       return [await connection.newStream(PROTOCOL), await accepted]
     }
 
-    /** Resolves when a round trip has left the writer waiting where it was. Fails as soon as it has written more than the limit. */
+    /**
+     * Resolves when a round trip has left the writer waiting where it was. Fails as soon as it has
+     * written more than the limit.
+     */
     async function stalled(
       stream: Stream,
       written: { bytes: number },

@@ -32,7 +32,10 @@ async function direct(address: string, options: Tuning = {}): Promise<[End, End]
   ]
 }
 
-/** One end reaches the relay over TCP, and the other over WebSocket. The tests send faster than its rate. */
+/**
+ * One end reaches the relay over TCP, and the other over WebSocket. The tests send faster than its
+ * rate.
+ */
 async function relayed(options: Tuning = {}): Promise<[End, End]> {
   const relay = await startEnd({
     ...options,
@@ -49,7 +52,10 @@ async function relayed(options: Tuning = {}): Promise<[End, End]> {
   return [near, far]
 }
 
-/** The connection that punching ends with. Nodes on loopback do not punch by themselves; `npm run nat` has routers. */
+/**
+ * The connection that punching ends with. Nodes on loopback do not punch by themselves;
+ * `npm run nat` has routers.
+ */
 async function punched(options: Tuning = {}): Promise<[End, End]> {
   const ends = [
     await startEnd({ ...options, listen: [] }),

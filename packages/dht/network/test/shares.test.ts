@@ -1,4 +1,5 @@
-// No peer and no address can take all of a shared resource, and honest crowds on one address are still served.
+// No peer and no address can take all of a shared resource, and honest crowds on one address are
+// still served.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createConnection, type Socket } from 'node:net'

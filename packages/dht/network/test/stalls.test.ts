@@ -17,7 +17,10 @@ import { startNode, stopAll } from './world.ts'
 
 const PROTOCOL = '/bytes/1.0.0'
 
-/** Two nodes with a program's stream between them. The far one reads nothing more from that connection. */
+/**
+ * Two nodes with a program's stream between them. The far one reads nothing more from that
+ * connection.
+ */
 async function inGap() {
   const options = {
     agent: formatPeerVersion(ownPeerVersion('test')),
@@ -263,7 +266,10 @@ describe("a service's stream on a silent connection", { timeout: 120_000 }, () =
 
   const FEED = '/feed/1.0.0'
 
-  /** Like gossipsub, the near node's service keeps one stream, and opens another only when it is told of a connection. */
+  /**
+   * Like gossipsub, the near node's service keeps one stream, and opens another only when it is
+   * told of a connection.
+   */
   async function withService() {
     const options = { dialTimeoutMs: 60_000, relayConnections: 0 }
     const far = await startNode(new Recorder(), options)

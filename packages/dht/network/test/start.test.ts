@@ -1,4 +1,5 @@
-// What an operator is told about wrong options and ports in use, and whether the table of options is right.
+// What an operator is told about wrong options and ports in use, and whether the table of options
+// is right.
 import assert from 'node:assert/strict'
 import { readdir, readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'

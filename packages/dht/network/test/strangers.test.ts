@@ -1,4 +1,5 @@
-// Peers that greet like nodes but store nothing. They have no say in a node's settings, its id or the placement of keys.
+// Peers that greet like nodes but store nothing. They have no say in a node's settings, its id or
+// the placement of keys.
 import assert from 'node:assert/strict'
 import { after, describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'

@@ -13,7 +13,10 @@ const DESCRIPTION = `<root><device><serviceList>
   <service><serviceType>${SERVICE}</serviceType><controlURL>/control</controlURL></service>
 </serviceList></device></root>`
 
-/** The code with which a request is refused. `lost`: it is carried out, but the connection breaks before the answer. */
+/**
+ * The code with which a request is refused. `lost`: it is carried out, but the connection breaks
+ * before the answer.
+ */
 type Refuse = (request: string) => Promise<string | undefined> | string | undefined
 
 async function router(t: TestContext, refuse: Refuse, description = DESCRIPTION) {

@@ -1,4 +1,5 @@
-// Nodes that listen and dial by WebSocket. packages/tools/cli/test/websocket.test.ts has a proxy that ends TLS.
+// Nodes that listen and dial by WebSocket. packages/tools/cli/test/websocket.test.ts has a proxy
+// that ends TLS.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

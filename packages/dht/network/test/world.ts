@@ -15,7 +15,10 @@ export type Tuning = Partial<Omit<Libp2pNetworkOptions, 'events'>>
 
 const started: Network[] = []
 
-/** For the `after` of a test file: stops every node that it started, also those that a failed test left running. */
+/**
+ * For the `after` of a test file: stops every node that it started, also those that a failed test
+ * left running.
+ */
 export async function stopAll(): Promise<void> {
   await Promise.all(started.splice(0).map((network) => network.stop()))
 }

@@ -1,6 +1,7 @@
-// Decides which changes to an ordered object's attachments an event commits, and which broadcasts it sends. Attachments are the records beside the state,
-// such as rows (model/src/attachments.ts). A handler's changes to them are kept or dropped together with its changes to `this`. Each handler of an event sees
-// the changes of the earlier handlers.
+// Decides which changes to an ordered object's attachments an event commits, and which broadcasts
+// it sends. Attachments are the records beside the state, such as rows (model/src/attachments.ts).
+// A handler's changes to them are kept or dropped together with its changes to `this`. Each handler
+// of an event sees the changes of the earlier handlers.
 import {
   type AttachmentChange,
   type Attachments,
@@ -31,7 +32,10 @@ export function attachedBy(
   return edits.length === 0 || violation !== undefined ? [] : allOf(outcomes, 'attached')
 }
 
-/** The broadcasts that leave when a step is committed. Undefined if its handlers have done nothing to their room. */
+/**
+ * The broadcasts that leave when a step is committed. Undefined if its handlers have done nothing
+ * to their room.
+ */
 export function broadcastsBy(
   { outcomes, request }: EventFacts,
   { violation }: CommitStep

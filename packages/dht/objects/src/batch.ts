@@ -1,15 +1,18 @@
-// Batches the calls that wait for one object into one job of the sandbox. Gets of an object with an onGet are batched too.
+// Batches the calls that wait for one object into one job of the sandbox. Gets of an object with an
+// onGet are batched too.
 //
-// A turn is one execution of an event (turn.ts), and the gate is the object's lock (mailbox.ts). When a turn invokes its handler, the turns that queue behind
-// it go into the same job. The sandbox runs each on the state that the last successful one left. Every turn then takes the gate and its steps as if it were
-// alone, except that its handler's outcome is ready:
+// A turn is one execution of an event (turn.ts), and the gate is the object's lock (mailbox.ts).
+// When a turn invokes its handler, the turns that queue behind it go into the same job. The sandbox
+// runs each on the state that the last successful one left. Every turn then takes the gate and its
+// steps as if it were alone, except that its handler's outcome is ready:
 //
 //   the job     [ A  B  C ]
 //   the gate    A: outcome ──► commit    B: read ──► budgets ──► outcome ──► commit    C: read ──► …
 //
-// So a batch decides nothing. Its one rule is that a turn may use its outcome only if the object is what the sandbox assumed: every earlier
-// change of the batch was written, and nothing else was. If a write is refused, or the object has expired or was changed elsewhere, the
-// remaining outcomes are discarded, and their turns run again.
+// So a batch decides nothing. Its one rule is that a turn may use its outcome only if the object is
+// what the sandbox assumed: every earlier change of the batch was written, and nothing else was. If
+// a write is refused, or the object has expired or was changed elsewhere, the remaining outcomes
+// are discarded, and their turns run again.
 
 import {
   type Dot,
@@ -29,7 +32,10 @@ import type { Turn, TurnBatch } from './turn.ts'
 /** The most turns in a batch. The sandbox also limits the work of a job. */
 const TURNS = 128
 
-/** A turn whose outcome was discarded this often runs alone. On a full disk, n calls would otherwise take n² runs. */
+/**
+ * A turn whose outcome was discarded this often runs alone. On a full disk, n calls would otherwise
+ * take n² runs.
+ */
 const DISCARDS = 2
 
 interface Member {
@@ -50,7 +56,10 @@ export class Batch implements TurnBatch {
   /** The time of the later members' handlers. */
   readonly #time: Millis
 
-  /** The batch of a turn that is about to run its handler. Undefined if no other turn can join it. @param queue the turns behind it */
+  /**
+   * The batch of a turn that is about to run its handler. Undefined if no other turn can join it.
+   * @param queue the turns behind it
+   */
   static of(
     first: Turn,
     queue: Iterable<Turn>,
@@ -102,13 +111,18 @@ export class Batch implements TurnBatch {
     return turn === this.#members[0]?.turn ? undefined : this.#time
   }
 
-  /** The job has ended. It may have run only the first few members, and the others leave the batch. */
+  /**
+   * The job has ended. It may have run only the first few members, and the others leave the batch.
+   */
   ran(outcomes: readonly LaterOutcome[]): void {
     for (const { turn } of this.#members.splice(outcomes.length)) turn.batch = undefined
     for (const [at, member] of this.#members.entries()) member.outcome = outcomes[at]
   }
 
-  /** The outcome of the invocation that a member is about to make. Undefined if it has to run after all. */
+  /**
+   * The outcome of the invocation that a member is about to make. Undefined if it has to run after
+   * all.
+   */
   take(turn: Turn, { event }: Invocation): LaterOutcome | undefined {
     const members = this.#members
     // A member may have ended without asking, for example because its budget was used up.
@@ -149,7 +163,10 @@ export class Batch implements TurnBatch {
   }
 }
 
-/** Whether the turn is going to run nothing but onGet, or a method, on the version that the first turn has read. */
+/**
+ * Whether the turn is going to run nothing but onGet, or a method, on the version that the first
+ * turn has read.
+ */
 function mayJoin(
   { request, target, discards, isAlone, facts, startedAt }: Turn,
   first: Turn
@@ -158,16 +175,21 @@ function mayJoin(
     return false
   // The turn's handler must not see a time from before its arrival.
   if (facts === undefined && startedAt > first.readAt) return false
-  // These run with fewer rights: without side effects (events/restricted.ts), or on this node's copy alone.
+  // These run with fewer rights: without side effects (events/restricted.ts), or on this node's
+  // copy alone.
   if (request.restriction !== undefined || request.alone) return false
   // A call that may have to create or upgrade its instance runs more than its method.
   if (request.op === 'call') return !isBehind((first.facts as EventFacts).live, request.instance)
-  // Only a plain get joins: none of an instance (`target`, `instance`), for mail, for the source, of a watcher, or pinned to a code or an owner.
+  // Only a plain get joins: none of an instance (`target`, `instance`), for mail, for the source,
+  // of a watcher, or pinned to a code or an owner.
   const { instance, mail, source, watching, pin, ownedBy } = request
   return (target ?? instance ?? mail ?? source ?? watching ?? pin ?? ownedBy) === undefined
 }
 
-/** Whether the object is as the sandbox assumed for later members: this member's changes were written, or it has made none. */
+/**
+ * Whether the object is as the sandbox assumed for later members: this member's changes were
+ * written, or it has made none.
+ */
 function isAsAssumed({ outcome, hasWritten }: Member): boolean {
   if (outcome?.ok !== true) return true
   return (

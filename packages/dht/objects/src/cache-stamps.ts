@@ -1,9 +1,12 @@
-// For an ordered object that uses `comet.cached`, the sandbox keeps its heap between runs. This file tracks whether that heap still matches the stored
-// version of the object, so that a run never sees a stale cache.
+// For an ordered object that uses `comet.cached`, the sandbox keeps its heap between runs. This
+// file tracks whether that heap still matches the stored version of the object, so that a run never
+// sees a stale cache.
 //
-// The sandbox gives the heap a new number (stamp) with each successful run (sandbox/src/cache/caches.ts). The stamp is recorded only when all changes of the
-// run were written. A later run gets the stamp only if it runs on the same version, in the same Raft term. So the heap is not reused after a discarded run,
-// after a change by other means, or after another leader has rewritten the log.
+// The sandbox gives the heap a new number (stamp) with each successful run
+// (sandbox/src/cache/caches.ts). The stamp is recorded only when all changes of the run were
+// written. A later run gets the stamp only if it runs on the same version, in the same Raft term.
+// So the heap is not reused after a discarded run, after a change by other means, or after another
+// leader has rewritten the log.
 import { type Dot, type EncodedValue, type Key, LruMap, sameDot } from '@halley/model'
 import { hasSideEffects, type Invocation } from './invocation.ts'
 import type { Turn } from './turn.ts'
@@ -11,7 +14,10 @@ import type { Turn } from './turn.ts'
 /** How many objects' stamps are remembered: more than the sandbox has heaps for. */
 const REMEMBERED = 4_096
 
-/** The stamp belongs to a stored version, or to the state that the constructor gives an instance which is not stored yet. */
+/**
+ * The stamp belongs to a stored version, or to the state that the constructor gives an instance
+ * which is not stored yet.
+ */
 type Stamped = { readonly stamp: number } & (
   | { readonly dot: Dot; readonly term: number }
   | { readonly initial: EncodedValue }
@@ -33,7 +39,8 @@ export class CacheStamps {
     const last = outcomes.at(-1)
     if (last?.ok !== true || last.cacheStamp === undefined || hasSideEffects(last)) return
     const [dot, initial] = [facts?.live[0]?.dot, initialStateOf(turn)]
-    // A stored instance has had one run. One that is not stored yet has had two: the constructor and the method.
+    // A stored instance has had one run. One that is not stored yet has had two: the constructor
+    // and the method.
     if (outcomes.length === 1 && dot !== undefined) this.#record(turn, dot, last.cacheStamp)
     else if (outcomes.length === 2 && initial !== undefined)
       this.#stamped.set(request.key, { stamp: last.cacheStamp, initial })
@@ -44,7 +51,8 @@ export class CacheStamps {
     const { outcomes, afterwards } = turn
     const last = outcomes.at(-1)
     if (last === undefined || dot === undefined || afterwards?.violation !== undefined) return
-    // A timer or a message that has failed is recorded in the log, but has changed neither state nor rows.
+    // A timer or a message that has failed is recorded in the log, but has changed neither state
+    // nor rows.
     const stamp = last.ok
       ? last.cacheStamp
       : outcomes.length === 1
@@ -77,7 +85,10 @@ export class CacheStamps {
   }
 }
 
-/** The state of an instance that the turn has constructed. Undefined if it has rows, which may differ the next time. */
+/**
+ * The state of an instance that the turn has constructed. Undefined if it has rows, which may
+ * differ the next time.
+ */
 function initialStateOf({ facts, outcomes: [created] }: Turn): EncodedValue | undefined {
   return facts?.live.length === 0 && created?.ok === true && created.attached === undefined
     ? created.state

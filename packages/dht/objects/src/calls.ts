@@ -1,7 +1,9 @@
-// Calls: the network operations of handlers (comet.get, comet.put, comet.delete and comet.lookup), and the rules for them.
+// Calls: the network operations of handlers (comet.get, comet.put, comet.delete and comet.lookup),
+// and the rules for them.
 //
-// An object may address the nodes that are responsible for its own key. If an operator has signed its code, it may also address other
-// objects, as a client would. A forbidden call rejects its promise with a code, and the handler continues.
+// An object may address the nodes that are responsible for its own key. If an operator has signed
+// its code, it may also address other objects, as a client would. A forbidden call rejects its
+// promise with a code, and the handler continues.
 import {
   CALL_DEPTH,
   type Caller,
@@ -31,14 +33,20 @@ export interface Call {
   readonly value?: EncodedValue
 }
 
-/** `comet.object` and `comet.queries` of a class (reads.ts). The key of a query function is the name of its class. */
+/**
+ * `comet.object` and `comet.queries` of a class (reads.ts). The key of a query function is the name
+ * of its class.
+ */
 export interface ReadCall extends InstanceRead {
   readonly id: number
   readonly type: 'object' | 'queries'
   readonly method: string
 }
 
-/** The answer of one node: the reply of its own copy or, if it was given a copy of the object, whether it keeps that. */
+/**
+ * The answer of one node: the reply of its own copy or, if it was given a copy of the object,
+ * whether it keeps that.
+ */
 export type NodeAnswer =
   | { readonly node: NodeId }
   | { readonly node: NodeId; readonly value: EncodedValue }
@@ -69,7 +77,10 @@ export interface Waiting {
   readonly calls: readonly Call[]
   /** New reads of other instances. Absent if there are none. */
   readonly reads?: readonly ReadCall[]
-  /** Opaque data from the sandbox's driver, at the first wait of an ordered object's handler. The core only passes it back in `Resumption`. */
+  /**
+   * Opaque data from the sandbox's driver, at the first wait of an ordered object's handler. The
+   * core only passes it back in `Resumption`.
+   */
   readonly begun?: unknown
   /** An operator has signed the code, so it may address other keys. */
   readonly privileged: boolean
@@ -99,7 +110,10 @@ export interface CallingHandler {
   readonly alone: boolean
   /** The event runs for a watcher, and may change nothing. */
   readonly watching?: boolean
-  /** The object is an outranked rival (rivals.ts). Its calls could hold up the key's object, or give copies of it away. */
+  /**
+   * The object is an outranked rival (rivals.ts). Its calls could hold up the key's object, or give
+   * copies of it away.
+   */
   readonly isOutranked?: boolean
   readonly privileged: boolean
 }
@@ -141,8 +155,8 @@ export function callRefusal(call: Call, handler: CallingHandler): Failure | unde
 }
 
 /**
- * The operations that the call takes from the object's budget: one, or one for each named node except this one. Looking up the object's own
- * nodes is free, because this node knows them anyway.
+ * The operations that the call takes from the object's budget: one, or one for each named node
+ * except this one. Looking up the object's own nodes is free, because this node knows them anyway.
  */
 export function costOf({ type, key, nodes }: Call, own: Key, self: NodeId): number {
   if (type === 'lookup' && key === own) return 0

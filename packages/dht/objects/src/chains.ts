@@ -1,13 +1,15 @@
-// Suspended handlers: those that wait for the network. The sandbox calls a suspended handler a chain. Its turn (one execution of an event)
-// keeps the object's lock (mailbox.ts) until the handler has ended.
+// Suspended handlers: those that wait for the network. The sandbox calls a suspended handler a
+// chain. Its turn (one execution of an event) keeps the object's lock (mailbox.ts) until the
+// handler has ended.
 //
 //   deciding ──wait──► [permitting] ──► calling ──every call answered──► resume ──► deciding ──► …
 //                        │
 //                        └── chainMs after the first call, open calls are rejected with TIMEOUT, and the handler continues.
 //                            If it calls again, the turn fails.
 //
-// Calls that the rules (calls.ts) or the object's budget forbid are rejected here. The others are emitted as effects.
-// The budgets count calls in operations (`costOf`). Code is `privileged` if an operator has signed it, and may then address other keys.
+// Calls that the rules (calls.ts) or the object's budget forbid are rejected here. The others are
+// emitted as effects. The budgets count calls in operations (`costOf`). Code is `privileged` if an
+// operator has signed it, and may then address other keys.
 
 import {
   type BudgetUsage,
@@ -69,7 +71,10 @@ export class Chains {
   readonly #init: ChainsInit
   readonly #objectBudgets: OperationBudget
   readonly #ownerBudgets: OperationBudget
-  /** A budget of its own for choosing replicas, so that it does not use up the operations of handlers. */
+  /**
+   * A budget of its own for choosing replicas, so that it does not use up the operations of
+   * handlers.
+   */
   readonly #selectionBudgets: OperationBudget
   readonly #chains = new Map<number, Chain>()
   readonly #deadlines = new Deadlines<number>()
@@ -106,7 +111,10 @@ export class Chains {
     return undefined
   }
 
-  /** Takes the origin's answer to a request for permission. Returns false if no handler waits for it, or if the handler is dropped. */
+  /**
+   * Takes the origin's answer to a request for permission. Returns false if no handler waits for
+   * it, or if the handler is dropped.
+   */
   permitted(turn: Turn, now: Millis): boolean {
     const chain = this.#chains.get(turn.id)
     if (chain?.pending === undefined) return false
@@ -139,8 +147,8 @@ export class Chains {
   }
 
   /**
-   * Charges the object's budget for choosing replicas: one operation for each node that is asked to hold a copy. Returns false, and charges nothing, if too
-   * few are left.
+   * Charges the object's budget for choosing replicas: one operation for each node that is asked to
+   * hold a copy. Returns false, and charges nothing, if too few are left.
    */
   affords(key: Key, nodes: number, now: Millis): boolean {
     const affords = this.#selectionBudgets.spend(key, nodes, now)
@@ -205,7 +213,8 @@ export class Chains {
     return chain
   }
 
-  // A result may arrive while later calls are still being made. So all calls are marked as open before the first one is made.
+  // A result may arrive while later calls are still being made. So all calls are marked as open
+  // before the first one is made.
   #call(chain: Chain, { calls, privileged }: Waiting, now: Millis): void {
     const { emit, counts } = this.#init
     const { id: turn, request, caller } = chain.turn
@@ -290,8 +299,9 @@ function callingHandlerOf(
   }
 }
 
-// Calls need the origin's permission, because two coordinators of the same request must not both make them; they would also deadlock on
-// each other's locks (mailbox.ts). An event without a client, such as a tick, needs no permission.
+// Calls need the origin's permission, because two coordinators of the same request must not both
+// make them; they would also deadlock on each other's locks (mailbox.ts). An event without a
+// client, such as a tick, needs no permission.
 function needsPermission(turn: Turn, { calls, privileged }: Waiting): boolean {
   if (isBackground(turn.request)) return false
   const handler = callingHandlerOf(turn, privileged)

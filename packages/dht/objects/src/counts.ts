@@ -1,4 +1,5 @@
-// The counters of the objects core, which runs handlers. Each is reported as a metric, with the help text given here.
+// The counters of the objects core, which runs handlers. Each is reported as a metric, with the
+// help text given here.
 import type { Counts } from '@halley/model'
 
 export const OBJECTS_COUNTS = {

@@ -1,11 +1,14 @@
-// An object with code allows a stranger only what its handlers allow. Its creator may also deploy to it, try a deploy, see what the handlers
-// keep from readers, and delete it if it has no onDelete. The creator is:
+// An object with code allows a stranger only what its handlers allow. Its creator may also deploy
+// to it, try a deploy, see what the handlers keep from readers, and delete it if it has no
+// onDelete. The creator is:
 //
 //   the object has an owner's key (owners.ts)   whoever signs the request with that key
 //   otherwise, in a cluster with a secret       any node
-//   otherwise                                   the node that put it, which a version stores as `owner`
+//   otherwise                                   the node that put it, which a version stores as
+//                                               `owner`
 //
-// An instance has the creator of its class (ordered/classes/src/classes/owners.ts). Its `owner` is only the node of its first call.
+// An instance has the creator of its class (ordered/classes/src/classes/owners.ts). Its `owner` is
+// only the node of its first call.
 import {
   type Caller,
   claimOf,
@@ -39,7 +42,8 @@ export function isCreator(asking: Asking, version: Sibling, all: readonly Siblin
   if (caller.object !== undefined) return false
   if (options.isClosed === true || caller.id === version.owner) return true
   if (options.isOpenNetwork === true) return false
-  // Without strangers, objects that several nodes have put at once count as one (rivals.ts). Old versions may name no node.
+  // Without strangers, objects that several nodes have put at once count as one (rivals.ts). Old
+  // versions may name no node.
   return all.some(({ code, owner = caller.id }) => code !== undefined && owner === caller.id)
 }
 

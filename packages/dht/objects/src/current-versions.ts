@@ -1,8 +1,11 @@
 // Decides which concurrent versions of an object an event sees.
 //
-//   1. A version whose code a deploy has replaced is passed over, until it has been upgraded (events/catch-up.ts).
-//   2. If the new code is only in a version that was deleted or has expired, the object has no live version until that upgrade.
-//   3. A request that names an owner does not see the versions of others, if that owner has any. This holds in a private cluster too.
+//   1. A version whose code a deploy has replaced is passed over, until it has been upgraded
+//      (events/catch-up.ts).
+//   2. If the new code is only in a version that was deleted or has expired, the object has no live
+//      version until that upgrade.
+//   3. A request that names an owner does not see the versions of others, if that owner has any.
+//      This holds in a private cluster too.
 import {
   claimOf,
   correctForClockRollback,
@@ -34,7 +37,8 @@ export function selectCurrent(
   const ended = verified.slice(alive.length)
   const byCode = divideByCode(record, alive, ended)
 
-  // A request must not select a version that cannot run, or it would find the key free although another object has it.
+  // A request must not select a version that cannot run, or it would find the key free although
+  // another object has it.
   const selected = select(event, record, byCode.current)
   const live = namedBy(request, selected.live)
   if (byCode.current.length === alive.length && live.length === selected.live.length)
@@ -56,7 +60,10 @@ export function selectCurrent(
   return { live, rivalry: { outranked, passedOver: [...passedOver], replaced } }
 }
 
-/** The versions of the owner that the request names. All of them if it names none, or if that owner has none, so that the request fails. */
+/**
+ * The versions of the owner that the request names. All of them if it names none, or if that owner
+ * has none, so that the request fails.
+ */
 function namedBy(request: TurnRequest, versions: readonly Sibling[]): readonly Sibling[] {
   const [owner, claim] = [demandedOwner(request), claimOf(request)]
   const isHeld = ({ ownership }: Sibling): boolean =>

@@ -1,5 +1,5 @@
-// Gives an event one version in place of all that count as one (model/src/record/reconcile.ts). It remembers the stored versions behind each, because a
-// write has to supersede them all.
+// Gives an event one version in place of all that count as one (model/src/record/reconcile.ts). It
+// remembers the stored versions behind each, because a write has to supersede them all.
 import { combine, type Dot, groupByState, type Sibling, shareSettings } from '@halley/model'
 import { dotsOf } from './edits.ts'
 import { hasSay, withInheritedIdentity } from './rivals.ts'
@@ -23,7 +23,8 @@ export function withDistinctVersions<Facts extends EventFacts>(facts: Facts): Fa
 }
 
 /**
- * The facts after the event has upgraded some versions. With the same code, they may now count as one with others.
+ * The facts after the event has upgraded some versions. With the same code, they may now count as
+ * one with others.
  *
  * @param upgraded those among `versions`, each with the dots that it replaces
  */

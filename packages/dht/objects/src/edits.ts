@@ -1,8 +1,11 @@
-// Builds the write that an event commits. An edit supersedes some versions of an object, named by their dots (the ids of their writes), and
-// may add a new version. See dht/model/src/record/record.ts.
+// Builds the write that an event commits. An edit supersedes some versions of an object, named by
+// their dots (the ids of their writes), and may add a new version. See
+// dht/model/src/record/record.ts.
 //
-// Of an event's facts, `live` are the versions that are neither deleted nor expired. `made` has those that this event has made but not stored, each with the
-// dots that it replaces. `local` is this replica's private data, and `ticks` the last tick that it has run of each timer with on: 'replica'.
+// Of an event's facts, `live` are the versions that are neither deleted nor expired. `made` has
+// those that this event has made but not stored, each with the dots that it replaces. `local` is
+// this replica's private data, and `ticks` the last tick that it has run of each timer with on:
+// 'replica'.
 
 import {
   areSameBytes,
@@ -40,7 +43,10 @@ import type { Succeeded } from './invocation.ts'
 import { hasRivals, present } from './rivals.ts'
 import type { EventFacts } from './step.ts'
 
-/** The dots that an edit of a live version supersedes: those of the versions that it stands for, or that it was made from. */
+/**
+ * The dots that an edit of a live version supersedes: those of the versions that it stands for, or
+ * that it was made from.
+ */
 export function dotsOf({ record, made, standsFor }: EventFacts, sibling: Sibling): readonly Dot[] {
   return (
     made.get(sibling) ??
@@ -54,7 +60,10 @@ export function basisOf({ record }: EventFacts, version: Sibling): Basis | undef
   return version.dot === UNSTORED ? undefined : { version, siblings: record.siblings }
 }
 
-/** The edit that stores a handler's changes to its version. Without changes: the version itself if onMerge has just made it, or else undefined. */
+/**
+ * The edit that stores a handler's changes to its version. Without changes: the version itself if
+ * onMerge has just made it, or else undefined.
+ */
 export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded): Edit | undefined {
   if (
     !outcome.deleteSelf &&
@@ -71,7 +80,8 @@ export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded)
   if ((timers ?? outcome.timers) !== undefined)
     Object.assign(content, applyTimerActions(timers, outcome.timers, facts))
   const basis = basisOf(facts, sibling)
-  // A changed state may stay a sibling, which must not get a timer that it has cleared from the other side.
+  // A changed state may stay a sibling, which must not get a timer that it has cleared from the
+  // other side.
   const clears = outcome.stateChanged
     ? outcome.timers?.filter(({ type }) => type === 'clear')
     : undefined
@@ -82,7 +92,10 @@ function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable
   return content
 }
 
-/** The edit that stores a version which a merge, an upgrade or a constructor has made in this event. Undefined for other versions. */
+/**
+ * The edit that stores a version which a merge, an upgrade or a constructor has made in this event.
+ * Undefined for other versions.
+ */
 export function mergeEdit(facts: EventFacts, sibling: Sibling): Edit | undefined {
   return facts.made.has(sibling) ? storingEdit(facts, sibling) : undefined
 }
@@ -95,7 +108,10 @@ export function storingEdit(facts: EventFacts, sibling: Sibling): Edit {
   return { supersedes, content, basis: basisOf(facts, sibling), derived: 'unchanged' }
 }
 
-/** Whether the record lacks something of a live version: it was made in this event, or has parts of its siblings. */
+/**
+ * Whether the record lacks something of a live version: it was made in this event, or has parts of
+ * its siblings.
+ */
 export function isUnstored(facts: EventFacts, sibling: Sibling): boolean {
   return (
     facts.made.has(sibling) ||
@@ -112,8 +128,9 @@ export function storedAs(facts: EventFacts, sibling: Sibling): readonly Sibling[
 }
 
 /**
- * The edit that deletes a version. If its code has replaced other code, the tombstone keeps it for the upgrade of a concurrent write. Where storage is
- * short, it is more important that the deletion frees it.
+ * The edit that deletes a version. If its code has replaced other code, the tombstone keeps it for
+ * the upgrade of a concurrent write. Where storage is short, it is more important that the deletion
+ * frees it.
  */
 export function deletion(facts: EventFacts, version: Sibling, supersedes: readonly Dot[]): Edit {
   const bare = tombstone(facts.now, version)
@@ -143,16 +160,16 @@ export function tombstone(
 }
 
 /**
- * The incarnation id for an object that this event creates. It tells the object from earlier ones with the same key. Each version stores it
- * as `born`.
+ * The incarnation id for an object that this event creates. It tells the object from earlier ones
+ * with the same key. Each version stores it as `born`.
  */
 export function newIncarnation({ seed }: EventFacts): string {
   return seed().slice(0, INCARNATION_DIGITS)
 }
 
 /**
- * `local` as it is stored: tagged with the object's current incarnation, or with the one that this commit creates. Null deletes it, and
- * undefined leaves it as it is.
+ * `local` as it is stored: tagged with the object's current incarnation, or with the one that this
+ * commit creates. Null deletes it, and undefined leaves it as it is.
  */
 export function packedLocal(
   facts: EventFacts,
@@ -173,10 +190,12 @@ export function packedLocal(
 }
 
 /**
- * The context that a client may pass on after its write: what it knew, what it has written, and the receipts, which name no versions.
+ * The context that a client may pass on after its write: what it knew, what it has written, and the
+ * receipts, which name no versions.
  *
- * A version vector cannot name one write of a node without all its earlier writes, so it might cover a version that the client has never
- * seen. Then the context is only what the client knew before. The next put may make a needless sibling, but never loses a version.
+ * A version vector cannot name one write of a node without all its earlier writes, so it might
+ * cover a version that the client has never seen. Then the context is only what the client knew
+ * before. The next put may make a needless sibling, but never loses a version.
  */
 export function contextAfter(
   known: VersionVector,

@@ -1,6 +1,7 @@
-// The effects of the objects core (objects.ts): what it asks others to do, since it does no I/O itself. The `sandbox.*` effects go to the driver, and the
-// others to another part of the node. `turn` is the id of the event's execution (turn.ts), which the answer repeats. "Answered by" names the method of
-// `Objects` that takes the answer.
+// The effects of the objects core (objects.ts): what it asks others to do, since it does no I/O
+// itself. The `sandbox.*` effects go to the driver, and the others to another part of the node.
+// `turn` is the id of the event's execution (turn.ts), which the answer repeats. "Answered by"
+// names the method of `Objects` that takes the answer.
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
 import type { Call, ReadCall, Resumption } from './calls.ts'
 import type { Invocation, LateReply, LaterInvocation, LaterOutcome } from './invocation.ts'
@@ -21,13 +22,19 @@ export type ObjectsEffect = { readonly turn: number } & EffectContent
 type EffectContent =
   | { readonly type: 'read'; readonly key: Key; readonly scope: ReadScope }
   | { readonly type: 'refresh'; readonly key: Key }
-  /** Runs a handler, and the first few of those `behind` it in the same job (batch.ts). Answered by `finished`. */
+  /**
+   * Runs a handler, and the first few of those `behind` it in the same job (batch.ts). Answered by
+   * `finished`.
+   */
   | {
       readonly type: 'sandbox.invoke'
       readonly invocation: Invocation
       readonly behind?: readonly LaterInvocation[]
     }
-  /** The turn has taken the outcome that a batch had ready for it. Only now does that run count, and appear in the object's log. */
+  /**
+   * The turn has taken the outcome that a batch had ready for it. Only now does that run count, and
+   * appear in the object's log.
+   */
   | {
       readonly type: 'sandbox.taken'
       readonly invocation: Invocation
@@ -37,7 +44,10 @@ type EffectContent =
   | { readonly type: 'sandbox.resume'; readonly resumption: Resumption }
   /** Discards a suspended handler. */
   | { readonly type: 'sandbox.drop'; readonly key: Key; readonly chain: string }
-  /** The result of a handler was refused, or the object is stuck. The failure is for the object's log. */
+  /**
+   * The result of a handler was refused, or the object is stuck. The failure is for the object's
+   * log.
+   */
   | {
       readonly type: 'sandbox.rejected'
       readonly key: Key
@@ -49,21 +59,36 @@ type EffectContent =
   | CallEffect
   /** The method of the instance under `key` reads another one. Answered by `instanceRead`. */
   | { readonly type: 'readInstance'; readonly key: Key; readonly read: ReadCall }
-  /** The event's replies to earlier callers, addressed by their capabilities. Emitted once the event's write is durable. */
+  /**
+   * The event's replies to earlier callers, addressed by their capabilities. Emitted once the
+   * event's write is durable.
+   */
   | { readonly type: 'reply'; readonly key: Key; readonly replies: readonly LateReply[] }
-  /** The object is to choose the nodes for its extra copies. That is a separate event, which runs only if this node is the coordinator. */
+  /**
+   * The object is to choose the nodes for its extra copies. That is a separate event, which runs
+   * only if this node is the coordinator.
+   */
   | { readonly type: 'select'; readonly key: Key }
-  /** The object has chosen these nodes. They are asked for leases, and are sent the copy if they lack it. */
+  /**
+   * The object has chosen these nodes. They are asked for leases, and are sent the copy if they
+   * lack it.
+   */
   | { readonly type: 'place'; readonly key: Key; readonly nodes: readonly NodeId[] }
-  /** The event is over and durable. These nodes, which accepted leases, are sent the resulting copy. */
+  /**
+   * The event is over and durable. These nodes, which accepted leases, are sent the resulting copy.
+   */
   | { readonly type: 'spread'; readonly key: Key; readonly nodes: readonly NodeId[] }
-  /** Writes the commit. Answered by `committed` or `uncommitted`. `sharers`: the other turns whose changes it includes (shared-commit.ts). */
+  /**
+   * Writes the commit. Answered by `committed` or `uncommitted`. `sharers`: the other turns whose
+   * changes it includes (shared-commit.ts).
+   */
   | { readonly type: 'commit'; readonly commit: Commit; readonly sharers?: readonly number[] }
   /** Asks the request's origin for permission to write. Answered by `permitted`. */
   | { readonly type: 'permit' }
   /**
-   * A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the handler's outcome. Otherwise `response` says why not.
-   * `failure` is that of the response, or the reason why a merge that is done has left the versions as they were.
+   * A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the
+   * handler's outcome. Otherwise `response` says why not. `failure` is that of the response, or the
+   * reason why a merge that is done has left the versions as they were.
    */
   | {
       readonly type: 'ended'

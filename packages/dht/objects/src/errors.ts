@@ -1,5 +1,6 @@
-// Error codes that handlers see and clients do not. A `comet` call throws them or rejects its promise with them, and a forbidden action
-// fails its event. Some are thrown by other packages; the table is here because the rules for handlers are here.
+// Error codes that handlers see and clients do not. A `comet` call throws them or rejects its
+// promise with them, and a forbidden action fails its event. Some are thrown by other packages; the
+// table is here because the rules for handlers are here.
 
 /** docs/reference/errors.md is generated from this table. */
 export const CALL_ERRORS = {

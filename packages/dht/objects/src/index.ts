@@ -1,4 +1,5 @@
-// @halley/objects: the core that runs each object's events in order, and decides what handlers may do. Start reading at objects.ts.
+// @halley/objects: the core that runs each object's events in order, and decides what handlers may
+//   do. Start reading at objects.ts.
 export { DEBT_KINDS, type Debt } from './budgets/debts.ts'
 export { priceOf } from './budgets/price.ts'
 export type { SpendingState } from './budgets/spending.ts'

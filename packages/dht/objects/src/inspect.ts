@@ -1,7 +1,8 @@
-// The answer to `halley inspect`: an object's versions, replicas, and budgets at this node. It never contains the state or the source.
+// The answer to `halley inspect`: an object's versions, replicas, and budgets at this node. It
+// never contains the state or the source.
 //
-// A replica is a "home" if it is among the key's first N nodes, "leased" if the object chose it for an extra copy, and otherwise a
-// "fallback".
+// A replica is a "home" if it is among the key's first N nodes, "leased" if the object chose it for
+// an extra copy, and otherwise a "fallback".
 
 import {
   type BudgetUsage,
@@ -94,7 +95,10 @@ export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSu
   })
 }
 
-/** The error of a merge may quote the state of any version. @param versions with their owners verified */
+/**
+ * The error of a merge may quote the state of any version.
+ * @param versions with their owners verified
+ */
 export function visibleStuck(
   turn: Asking,
   versions: readonly Sibling[],
@@ -108,7 +112,10 @@ function maySeeState(turn: Asking, version: Sibling, all: readonly Sibling[]): b
   return !handles(version, 'onGet') || isCreator(asSigner(turn), version, all)
 }
 
-/** Whether the caller may see the names of timers and the receivers of sends: as the creator, or as an operator who may export the object anyway. */
+/**
+ * Whether the caller may see the names of timers and the receivers of sends: as the creator, or as
+ * an operator who may export the object anyway.
+ */
 export function maySeeNames(
   turn: Asking,
   version: Sibling | undefined,
@@ -121,7 +128,10 @@ export function maySeeNames(
   )
 }
 
-/** A gateway passes the whole answer on to whoever has signed the request, so a signature must not gain the rights of its node. */
+/**
+ * A gateway passes the whole answer on to whoever has signed the request, so a signature must not
+ * gain the rights of its node.
+ */
 function asSigner(turn: Asking): Asking {
   if (claimOf(turn.request) === undefined) return turn
   return { ...turn, caller: { id: '' }, options: { isOpenNetwork: true } }
@@ -157,7 +167,10 @@ export interface OwnerStorage {
 
 const NO_ROOM: OwnerStorage = { ownerBytes: 0, allowed: 0 }
 
-/** Deployed code has no budgets of CPU and bytes. An allowance of 0 says so, which no operator can set. */
+/**
+ * Deployed code has no budgets of CPU and bytes. An allowance of 0 says so, which no operator can
+ * set.
+ */
 const NONE = { spent: 0, allowed: 0, penalty: 1, waitMs: 0 }
 const NO_BUDGETS = { cpuMicros: NONE, bytes: NONE, ownerCpuMicros: NONE, ownerBytes: NONE }
 

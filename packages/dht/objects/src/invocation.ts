@@ -1,7 +1,9 @@
-// The input and the outcome of a handler, with encoded values. The sandbox's contract (sandbox/src/contract.ts) has the same types with
-// decoded values; packages/interfaces/library translates between the two.
+// The input and the outcome of a handler, with encoded values. The sandbox's contract
+// (sandbox/src/contract.ts) has the same types with decoded values; packages/interfaces/library
+// translates between the two.
 //
-// An object has two kinds of data. Its state (`this` in a handler) is replicated. Its `local` is private to one replica, and is never sent.
+// An object has two kinds of data. Its state (`this` in a handler) is replicated. Its `local` is
+// private to one replica, and is never sent.
 import {
   type AttachmentChange,
   type Attachments,
@@ -26,7 +28,8 @@ import {
 } from '@halley/model'
 
 /**
- * One run of a handler. The event `get` runs onGet, and so on. `load` runs no handler: it checks the code, and yields the initial state.
+ * One run of a handler. The event `get` runs onGet, and so on. `load` runs no handler: it checks
+ * the code, and yields the initial state.
  */
 export interface Invocation {
   readonly key: Key
@@ -50,12 +53,17 @@ export interface Invocation {
     | Mail['event']
   /** The `get` runs a method for a call. */
   readonly isCall?: true
-  /** The client has a page's token. Only a workflow can rely on this (dht/model/src/instance.ts). */
+  /**
+   * The client has a page's token. Only a workflow can rely on this (dht/model/src/instance.ts).
+   */
   readonly isVisitor?: true
   readonly caller: Caller
   /** The argument of a get or a delete, or what a class is to do in an upgrade. */
   readonly payload?: EncodedValue | undefined
-  /** The new object's state, for `update`. The state under the former code, for `upgrade`. The argument of `message` and `answer`. */
+  /**
+   * The new object's state, for `update`. The state under the former code, for `upgrade`. The
+   * argument of `message` and `answer`.
+   */
   readonly incoming?: EncodedValue
   /** The concurrent versions, in the order of their dots, for `merge`. */
   readonly siblings?: readonly MergedVersion[]
@@ -63,38 +71,65 @@ export interface Invocation {
   readonly neighbors?: readonly NodeId[]
   /** For `timer`. */
   readonly timer?: Tick
-  /** The message of a failure may quote a hidden state, so it stays out of the log, which every reader can see. */
+  /**
+   * The message of a failure may quote a hidden state, so it stays out of the log, which every
+   * reader can see.
+   */
   readonly isConfidential?: true
-  /** The object's state; for `merge`, that of the latest version. If absent, the state is the data that the code itself declares. */
+  /**
+   * The object's state; for `merge`, that of the latest version. If absent, the state is the data
+   * that the code itself declares.
+   */
   readonly state?: EncodedValue
-  /** If the object has crdt fields: `state` as it is stored, with their bookkeeping (events/crdt.ts). */
+  /**
+   * If the object has crdt fields: `state` as it is stored, with their bookkeeping
+   * (events/crdt.ts).
+   */
   readonly tracked?: Dated
   /** For a merge: the types of those fields have not merged all concurrent changes. */
   readonly isInexact?: true
   /** This replica's private data. Absent if it has none. */
   readonly local?: EncodedValue
   /**
-   * The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because this node is not the coordinator, or the object is ordered
-   * and so has no `local`.
+   * The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because this node is not the
+   * coordinator, or the object is ordered and so has no `local`.
    */
   readonly withholdLocal?: true
-  /** If the key has rival objects (rivals.ts): the incarnation whose `local` the handler gets, or null if the handler's code is not stored yet. */
+  /**
+   * If the key has rival objects (rivals.ts): the incarnation whose `local` the handler gets, or
+   * null if the handler's code is not stored yet.
+   */
   readonly rival?: string | null
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
-  /** The run has no effects. It only asks a class for its fields (events/class-upgrade.ts), or shows what a handler would do. */
+  /**
+   * The run has no effects. It only asks a class for its fields (events/class-upgrade.ts), or shows
+   * what a handler would do.
+   */
   readonly isTrial?: true
-  /** What an ordered object stores beside its state, such as rows. Includes the changes of the event's earlier handlers. */
+  /**
+   * What an ordered object stores beside its state, such as rows. Includes the changes of the
+   * event's earlier handlers.
+   */
   readonly attachments?: Attachments
-  /** Names the heap that belongs to this state and these attachments, if the object keeps one (cache-stamps.ts). */
+  /**
+   * Names the heap that belongs to this state and these attachments, if the object keeps one
+   * (cache-stamps.ts).
+   */
   readonly cacheStamp?: number
   /** The handler's clock, in milliseconds since the epoch. */
   readonly time: Millis
-  /** The seed of the handler's randomness. Computing it takes a hash, which a get from the cache does not need. */
+  /**
+   * The seed of the handler's randomness. Computing it takes a hash, which a get from the cache
+   * does not need.
+   */
   readonly seed: () => string
 }
 
-/** A later invocation of a batch (batch.ts). Its other fields are those of the first, with the changes of the successful invocations before it. */
+/**
+ * A later invocation of a batch (batch.ts). Its other fields are those of the first, with the
+ * changes of the successful invocations before it.
+ */
 export type LaterInvocation = Pick<Invocation, 'caller' | 'time' | 'seed'> & {
   readonly payload: Invocation['payload']
 }
@@ -118,7 +153,10 @@ export interface MergedVersion {
   readonly rival?: true
 }
 
-/** comet.setTimer, comet.clearTimer. The first tick is at `at`, or `after` this many milliseconds, or one interval. */
+/**
+ * comet.setTimer, comet.clearTimer. The first tick is at `at`, or `after` this many milliseconds,
+ * or one interval.
+ */
 export type TimerAction =
   | {
       readonly type: 'set'
@@ -127,7 +165,10 @@ export type TimerAction =
       readonly at?: Millis
       readonly every?: Millis
       readonly on: Timer['on']
-      /** The timer may be due sooner than `timerLeastMs`. Only for a room, and for the run of a workflow, whose journal bounds its ticks. */
+      /**
+       * The timer may be due sooner than `timerLeastMs`. Only for a room, and for the run of a
+       * workflow, whose journal bounds its ticks.
+       */
       readonly isExact?: true
     }
   | { readonly type: 'clear'; readonly name: string }
@@ -135,7 +176,8 @@ export type TimerAction =
 /**
  * What a handler's return value means for the request.
  *
- * - `refuse`: the request fails, and nothing changes. onPut, onUpdate or onUpgrade returned null, or onDelete did not return true.
+ * - `refuse`: the request fails, and nothing changes. onPut, onUpdate or onUpgrade returned null,
+ *   or onDelete did not return true.
  * - `keep`: the event takes effect, with the handler's changes.
  */
 export type Decision = 'keep' | 'refuse'
@@ -177,7 +219,10 @@ export interface Succeeded extends Costs {
   readonly attached?: readonly AttachmentChange[] | undefined
   /** Messages and webhooks, in order. Absent if there are none. */
   readonly sends?: readonly Send[]
-  /** Present, though perhaps empty, if the handler has broadcast or has changed a connection of its room. */
+  /**
+   * Present, though perhaps empty, if the handler has broadcast or has changed a connection of its
+   * room.
+   */
   readonly broadcasts?: readonly Broadcast[] | undefined
   /** The names of the handlers that the code defines. */
   readonly handlers: readonly string[]
@@ -193,13 +238,19 @@ export interface Succeeded extends Costs {
   readonly cacheStamp?: number
   /** The handler has waited for the network, and has read the clock before or after that. */
   readonly hasReadClock?: true
-  /** The code has crdt fields and no onMerge of its own, so nobody has decided what their types leave open. */
+  /**
+   * The code has crdt fields and no onMerge of its own, so nobody has decided what their types
+   * leave open.
+   */
   readonly isDefaultMerge?: true
   /** They have left something open, so the versions stay siblings. */
   readonly isConflict?: true
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
-  /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */
+  /**
+   * A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of
+   * the public interface.
+   */
   readonly remembered?: true
 }
 
@@ -211,9 +262,15 @@ export interface Failed extends Costs {
 
 export type Outcome = Succeeded | Failed
 
-/** The outcome of a later invocation of a batch. It may yet be discarded, so the object's log has not seen it. */
+/**
+ * The outcome of a later invocation of a batch. It may yet be discarded, so the object's log has
+ * not seen it.
+ */
 export type LaterOutcome = Outcome & {
-  /** Writes the run's log lines into the object's log. The core never calls it, but passes it back in `sandbox.taken`. */
+  /**
+   * Writes the run's log lines into the object's log. The core never calls it, but passes it back
+   * in `sandbox.taken`.
+   */
   readonly writeLog?: () => void
 }
 
@@ -232,10 +289,11 @@ export function hasSideEffects(outcome: Succeeded): boolean {
 }
 
 /**
- * Whether this was an optimistic run that the coordinator has to repeat (events/restricted.ts). Such a run is not reported.
+ * Whether this was an optimistic run that the coordinator has to repeat (events/restricted.ts).
+ * Such a run is not reported.
  *
- * An ordered object has no optimistic runs; its `local` is always withheld. Side effects fail a watcher's run at any node, so they are
- * no reason to repeat the run.
+ * An ordered object has no optimistic runs; its `local` is always withheld. Side effects fail a
+ * watcher's run at any node, so they are no reason to repeat the run.
  */
 export function willBeRerun(
   { key, caller, withholdLocal, onCopyAlone }: Invocation,
@@ -248,7 +306,10 @@ export function willBeRerun(
 
 type Parts = { readonly [Name in 'replies' | 'attached' | 'sends']: NonNullable<Succeeded[Name]> }
 
-/** The replies to earlier callers, the changes of attachments, or the sends of all successful invocations. */
+/**
+ * The replies to earlier callers, the changes of attachments, or the sends of all successful
+ * invocations.
+ */
 export function allOf<Name extends keyof Parts>(
   outcomes: readonly Outcome[],
   name: Name

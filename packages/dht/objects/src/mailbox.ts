@@ -1,8 +1,8 @@
-// Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn (the execution of an event) at a time.
-// The other turns wait in a bounded queue.
+// Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn
+// (the execution of an event) at a time. The other turns wait in a bounded queue.
 //
-// A turn that waits for other instances "steps aside" (reads.ts): it releases the gate, but until it has ended, the gate admits only turns that change
-// nothing.
+// A turn that waits for other instances "steps aside" (reads.ts): it releases the gate, but until
+// it has ended, the gate admits only turns that change nothing.
 import { type Actor, type Key, TransitMap } from '@halley/model'
 
 interface Gate {
@@ -11,7 +11,10 @@ interface Gate {
   readonly queue: number[]
   /** The turns that have stepped aside, and have not ended. Absent if there are none. */
   aside: Set<number> | undefined
-  /** How often the object has changed since the gate was created. A turn that read the object before the last change has to read again. */
+  /**
+   * How often the object has changed since the gate was created. A turn that read the object before
+   * the last change has to read again.
+   */
   changes: number
   /** Turns that are reading, waiting or inside. */
   present: number
@@ -19,10 +22,16 @@ interface Gate {
   actor: Actor | undefined
 }
 
-/** Holds the gate in place of a turn while a shared commit is written. The ids of turns are positive. */
+/**
+ * Holds the gate in place of a turn while a shared commit is written. The ids of turns are
+ * positive.
+ */
 export const SHARED = 0
 
-/** Whether a turn may go ahead of those that have stepped aside. @param isNext whether it is the first in the queue */
+/**
+ * Whether a turn may go ahead of those that have stepped aside.
+ * @param isNext whether it is the first in the queue
+ */
 type MayOvertake = (turn: number, isNext: boolean, aside: ReadonlySet<number>) => boolean
 
 export class Mailboxes {
@@ -38,7 +47,8 @@ export class Mailboxes {
 
   /**
    * Counts an arriving turn. False if the mailbox is full.
-   * @param isRead whether another instance reads this one. Reads have twice the limit, because the turns that fill the mailbox may be waiting for them
+   * @param isRead whether another instance reads this one. Reads have twice the limit, because the
+   *   turns that fill the mailbox may be waiting for them
    */
   arrive(key: Key, isRead = false): boolean {
     const known = this.#gates.get(key)
@@ -65,7 +75,10 @@ export class Mailboxes {
     return this.#gates.get(key)?.changes ?? 0
   }
 
-  /** Admits a turn if the gate is free. Otherwise the turn is queued, and `end` of an earlier turn returns it. */
+  /**
+   * Admits a turn if the gate is free. Otherwise the turn is queued, and `end` of an earlier turn
+   * returns it.
+   */
   enter(key: Key, turn: number): boolean {
     const gate = this.#gates.get(key) as Gate
     const { inside, aside, queue } = gate
@@ -80,14 +93,20 @@ export class Mailboxes {
     return true
   }
 
-  /** The turn that holds the gate begins to wait for other instances. The caller must then call `pass`. */
+  /**
+   * The turn that holds the gate begins to wait for other instances. The caller must then call
+   * `pass`.
+   */
   stepAside(key: Key, turn: number): void {
     const gate = this.#gates.get(key) as Gate
     gate.aside ??= new Set()
     gate.aside.add(turn)
   }
 
-  /** Admits a turn that has stepped aside if the gate is free. Otherwise it is the next to be admitted. */
+  /**
+   * Admits a turn that has stepped aside if the gate is free. Otherwise it is the next to be
+   * admitted.
+   */
   reenter(key: Key, turn: number): boolean {
     const gate = this.#gates.get(key) as Gate
     gate.inside ??= turn
@@ -95,7 +114,10 @@ export class Mailboxes {
     return gate.inside === turn
   }
 
-  /** Ends a turn, whether it was reading, waiting or inside. Returns the turn that is admitted next, if any. */
+  /**
+   * Ends a turn, whether it was reading, waiting or inside. Returns the turn that is admitted next,
+   * if any.
+   */
   end(key: Key, turn: number, changed: boolean): number | undefined {
     const gate = this.#gates.get(key) as Gate
     gate.present--
@@ -127,7 +149,10 @@ export class Mailboxes {
     gate.actor = actor
   }
 
-  /** Gives the gate to a shared commit (shared-commit.ts). `turns` go back to the front of the queue, and all waiting turns have to read the object again. */
+  /**
+   * Gives the gate to a shared commit (shared-commit.ts). `turns` go back to the front of the
+   * queue, and all waiting turns have to read the object again.
+   */
   hold(key: Key, turns: readonly number[]): void {
     const gate = this.#gates.get(key) as Gate
     gate.inside = SHARED

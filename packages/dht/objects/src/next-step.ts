@@ -1,6 +1,8 @@
-// Dispatches an object's event to the file in events/ that handles its kind of request (get, put, delete, timer and so on), and makes the
-// checks that precede it. A step is a run of a handler, a commit of edits, or a failure. It is computed again after each run, from the `facts`: the
-// request, the object's `record` with its `live` versions, and the `outcomes` of the runs so far (step.ts).
+// Dispatches an object's event to the file in events/ that handles its kind of request (get, put,
+// delete, timer and so on), and makes the checks that precede it. A step is a run of a handler, a
+// commit of edits, or a failure. It is computed again after each run, from the `facts`: the
+// request, the object's `record` with its `live` versions, and the `outcomes` of the runs so far
+// (step.ts).
 
 import {
   type CallRequest,
@@ -62,12 +64,15 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
 }
 
 /**
- * Whether the edits need the permission of the client's node, because they must not be applied twice or late.
+ * Whether the edits need the permission of the client's node, because they must not be applied
+ * twice or late.
  *
- * They need it if they supersede values that the client's context does not cover. They also need it if a handler has run or the request has
- * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
- * failed. A put without a context needs it even at a free key, because a second coordinator would replace whatever was written after the first.
- * Events without a client may be repeated, because their edits supersede exactly what they were made from. So may the entries of a topic.
+ * They need it if they supersede values that the client's context does not cover. They also need it
+ * if a handler has run or the request has conditions: a second coordinator would find what the
+ * first one wrote, and run the handler on that, or tell the client that a condition failed. A put
+ * without a context needs it even at a free key, because a second coordinator would replace
+ * whatever was written after the first. Events without a client may be repeated, because their
+ * edits supersede exactly what they were made from. So may the entries of a topic.
  */
 export function needsPermission(
   { request, record, outcomes }: EventFacts,
@@ -85,8 +90,9 @@ export function needsPermission(
 }
 
 /**
- * Whether an event needs permission although it writes nothing. That is so if a delete with an id and without a context finds nothing. Its retry gets
- * the same answer, and leaves no receipt. So the client's node must not go on to another coordinator, which would delete a later write.
+ * Whether an event needs permission although it writes nothing. That is so if a delete with an id
+ * and without a context finds nothing. Its retry gets the same answer, and leaves no receipt. So
+ * the client's node must not go on to another coordinator, which would delete a later write.
  */
 export function needsPermissionAnyway({ request, caller, live }: EventFacts): boolean {
   const isBlindDelete = request.op === 'delete' && request.context === undefined
@@ -121,7 +127,10 @@ function withTtlNotice(step: Step, { request }: EventFacts): Step {
   return { ...step, answer: (...stored) => ({ ...step.answer(...stored), ttlIgnored: true }) }
 }
 
-/** Adds a receipt to the write of a retry, so that a delayed earlier attempt is not carried out (dht/model/src/record/receipts.ts). */
+/**
+ * Adds a receipt to the write of a retry, so that a delayed earlier attempt is not carried out
+ * (dht/model/src/record/receipts.ts).
+ */
 function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
   if (step.do !== 'commit' || !isRetry(caller)) return step
   const receipt = nextReceipt(record, fingerprintOf(caller, caller.attempt), now)
@@ -129,7 +138,10 @@ function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
   return { ...step, edits: step.edits.map((edit, at) => (at === 0 ? { ...edit, receipt } : edit)) }
 }
 
-/** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
+/**
+ * A dry run: writes nothing, and answers with the state that the step would have left (of several
+ * versions, the latest).
+ */
 function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
   const version = edits.at(-1)?.content ?? live.at(-1)
   const value = version && plainStateOf(version)
@@ -154,7 +166,10 @@ function stepOf(facts: EventFacts): Step {
   return afterUpgrade(facts, eventStep)
 }
 
-/** `afterMerge` first merges siblings. Events on one node's copy (`ownCopy`, `alone`, `on: 'replica'`) skip that, because they cannot change the object. */
+/**
+ * `afterMerge` first merges siblings. Events on one node's copy (`ownCopy`, `alone`,
+ * `on: 'replica'`) skip that, because they cannot change the object.
+ */
 function eventStep(facts: EventFacts): Step {
   const { request, record } = facts
   switch (request.op) {

@@ -1,23 +1,30 @@
-// The objects core: runs the events of each object one at a time. One execution of an event, such as a get, a put or a tick, is called a turn.
-// This file moves each turn from phase to phase (turn.ts defines them), and leaves the work of a phase to a part in turns/.
+// The objects core: runs the events of each object one at a time. One execution of an event, such
+// as a get, a put or a tick, is called a turn. This file moves each turn from phase to phase
+// (turn.ts defines them), and leaves the work of a phase to a part in turns/.
 //
 //   arrive ──► reading ──► waiting ──► [refreshing] ──► deciding ──► [permitting] ──► committing or sharing ──► end
 //
 //   arrive       The node accepts or refuses the event (turns/arrivals.ts).
 //   reading      A quorum returns the object. A get that needs no handler ends here.
 //   waiting      The turn queues for the object's lock, called its gate (mailbox.ts).
-//   refreshing   If an earlier turn has changed the object since the read, this node's copy is read again.
-//   deciding     next-step.ts chooses a handler and turns/handler-runs.ts runs it, until the next step is a commit or a failure.
-//                While a handler awaits the network or another instance, its turn passes through `calling` and perhaps `returning`.
+//   refreshing   If an earlier turn has changed the object since the read, this node's copy is read
+//                again.
+//   deciding     next-step.ts chooses a handler and turns/handler-runs.ts runs it, until the next
+//                step is a commit or a failure. While a handler awaits the network or another
+//                instance, its turn passes through `calling` and perhaps `returning`.
 //   permitting   The client's node is asked for permission to write (turns/commits.ts).
-//   committing   The changes are written, alone or together with those of other turns (turns/shared-commits.ts).
+//   committing   The changes are written, alone or together with those of other turns
+//                (turns/shared-commits.ts).
 //   end          The client gets its response (turns/results.ts), and the next turn gets the gate.
 //
 // Invariants:
-// 1. Every event is answered exactly once: by the effect `respond`, or by `ended` if no client waits for it.
+// 1. Every event is answered exactly once: by the effect `respond`, or by `ended` if no client
+//    waits for it.
 // 2. A turn decides only while it holds the gate, and then sees the changes of all earlier turns.
-// 3. An event is a transaction. Its state, response and replies are released when its write is durable. A failed event releases only its failure.
-// 4. The answer to an effect counts only in the phase that waits for it. It may arrive before `emit` returns, so the phase is set first.
+// 3. An event is a transaction. Its state, response and replies are released when its write is
+//    durable. A failed event releases only its failure.
+// 4. The answer to an effect counts only in the phase that waits for it. It may arrive before
+//    `emit` returns, so the phase is set first.
 
 import {
   type Caller,
@@ -96,11 +103,17 @@ interface ObjectsInit extends InspectionSources {
   /** Whether it has asked one of them already. Default: false. */
   readonly isClockBeingChecked?: () => boolean
   readonly emit: (effect: ObjectsEffect) => void
-  /** Stores changed debts (overdrawn budgets, budgets/debts.ts), which are handed back at the next start. If absent, they are not stored. */
+  /**
+   * Stores changed debts (overdrawn budgets, budgets/debts.ts), which are handed back at the next
+   * start. If absent, they are not stored.
+   */
   readonly owe?: (debts: readonly Debt[]) => void
   /** Default: it never is. */
   readonly isHalfFull?: EventFacts['isHalfFull']
-  /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
+  /**
+   * The version of the class that the key belongs to, as far as this node knows. Default: there are
+   * no classes.
+   */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
   readonly classGuard?: ClassGuard | undefined
   /** Verifies the signatures of owners. Default: no object has one. */
@@ -176,7 +189,8 @@ export class Objects {
     if ('code' in admitted) return this.#results.refuse(id, request, admitted)
 
     const { key } = request
-    // Reading an ordered object takes no time, and a call always runs a handler. So it reads once, when it has the gate.
+    // Reading an ordered object takes no time, and a call always runs a handler. So it reads once,
+    // when it has the gate.
     if (request.op === 'call' && isOrdered(key)) this.#queueForGate(admitted)
     else if (isSingleReplica(request)) this.#parts.emit({ type: 'refresh', turn: id, key })
     else this.#read(admitted, request.op === 'inspect' ? 'all replicas' : 'quorum')
@@ -222,7 +236,8 @@ export class Objects {
     if (isPlainGet && awaitingUpgrade(facts).length === 0) return this.#advance(turn)
     if (this.#holdsGate(turn)) return this.#advance(turn)
 
-    // Quorum reads finish in any order, so a turn queues for the gate only after its predecessor has.
+    // Quorum reads finish in any order, so a turn queues for the gate only after its predecessor
+    // has.
     turn.phase = 'waiting'
     if (turn.predecessor?.successors === undefined) this.#queueForGate(turn)
     else turn.predecessor.successors.push(turn)
@@ -240,8 +255,9 @@ export class Objects {
     )
   }
 
-  // The client has seen versions that this quorum does not know. If the event continued, a put would make those versions concurrent, and
-  // a delete would miss them. So all replicas are asked once before the request fails.
+  // The client has seen versions that this quorum does not know. If the event continued, a put
+  // would make those versions concurrent, and a delete would miss them. So all replicas are asked
+  // once before the request fails.
   #readMoreReplicas(turn: Turn): void {
     if (turn.askedEveryone) {
       this.counts.add('contextsAhead')
@@ -252,8 +268,9 @@ export class Objects {
   }
 
   /**
-   * Whether a node that has just started reads again before it relies on its clock. A small quorum can be complete before the first peer has told
-   * its time. The other replicas answer that question first, so a read of all of them waits just long enough.
+   * Whether a node that has just started reads again before it relies on its clock. A small quorum
+   * can be complete before the first peer has told its time. The other replicas answer that
+   * question first, so a read of all of them waits just long enough.
    */
   #shouldAwaitClock({ request, askedEveryone }: Turn, record: ObjectRecord): boolean {
     if (askedEveryone || this.#init.isClockBeingChecked?.() !== true) return false
@@ -343,8 +360,9 @@ export class Objects {
   }
 
   /**
-   * Whether a turn may overtake those that wait for other instances (`aside`). A read by another instance always may. A watcher may overtake other watchers,
-   * so that they wait in parallel, but only from the front of the queue, so that watchers cannot starve a call.
+   * Whether a turn may overtake those that wait for other instances (`aside`). A read by another
+   * instance always may. A watcher may overtake other watchers, so that they wait in parallel, but
+   * only from the front of the queue, so that watchers cannot starve a call.
    */
   #mayOvertake(id: number, isNext: boolean, aside: ReadonlySet<number>): boolean {
     const { request } = this.#turnOf(id) as Turn
@@ -383,15 +401,19 @@ export class Objects {
   }
 
   /**
-   * The queued invocations that the sandbox may run in the same job as the turn's handler (batch.ts), or undefined. Call it once, after all events that came
-   * together with the turn have arrived.
+   * The queued invocations that the sandbox may run in the same job as the turn's handler
+   * (batch.ts), or undefined. Call it once, after all events that came together with the turn have
+   * arrived.
    */
   behind(id: number): readonly LaterInvocation[] | undefined {
     const turn = this.#turnOf(id)
     return turn?.phase === 'deciding' ? this.#handlerRuns.formBatch(turn) : undefined
   }
 
-  /** Answers `sandbox.invoke` and `sandbox.resume`. @param behind the outcomes of the later invocations that have run */
+  /**
+   * Answers `sandbox.invoke` and `sandbox.resume`.
+   * @param behind the outcomes of the later invocations that have run
+   */
   finished(
     id: number,
     result: Outcome | Waiting,
@@ -404,7 +426,10 @@ export class Objects {
     this.#handlerRuns.finished(turn, result, behind)
   }
 
-  /** Called instead of `finished` if no outcome of the turn's batch can be trusted. Each handler then runs again, alone. */
+  /**
+   * Called instead of `finished` if no outcome of the turn's batch can be trusted. Each handler
+   * then runs again, alone.
+   */
   unfinished(id: number, now: Millis): void {
     const turn = this.#turnOf(id)
     if (turn?.phase !== 'deciding') return
@@ -425,7 +450,10 @@ export class Objects {
 
   // ── permitting and committing ──
 
-  /** Answers `permit`. Either a handler's network calls or the turn's commit have waited for the permission. */
+  /**
+   * Answers `permit`. Either a handler's network calls or the turn's commit have waited for the
+   * permission.
+   */
   permitted(id: number, granted: boolean): void {
     const turn = this.#turnOf(id)
     if (turn?.phase !== 'permitting') return
@@ -461,7 +489,8 @@ export class Objects {
     accounting.settle(turn, false)
     turn.hasFailed = response?.ok === false && response.failure.code !== 'HANDLER_THREW'
 
-    // Even a failure may reveal changes of a shared commit that are not durable yet, so the response waits for that commit.
+    // Even a failure may reveal changes of a shared commit that are not durable yet, so the
+    // response waits for that commit.
     const shared = this.#sharedCommits.gathering(key)
     if (shared !== undefined && this.#holdsGate(turn))
       return this.#sharedCommits.join(shared, { turn, response, writes: false })
@@ -507,7 +536,10 @@ export class Objects {
 
   // ── queries ──
 
-  /** The copy with the changes that earlier turns have yet to write, which `refreshed` will show the turn too. */
+  /**
+   * The copy with the changes that earlier turns have yet to write, which `refreshed` will show the
+   * turn too.
+   */
   withUnwritten(
     id: number,
     copy: Pick<ReadObject, 'record' | 'local'>

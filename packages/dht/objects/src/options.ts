@@ -9,16 +9,25 @@ import {
 export interface ObjectsOptions {
   /** The limit on one object's waiting and running events. Further ones fail with BUSY. */
   readonly mailboxEvents: number
-  /** The limit on events that this node coordinates at a time, over all objects. Further ones fail with BUSY. */
+  /**
+   * The limit on events that this node coordinates at a time, over all objects. Further ones fail
+   * with BUSY.
+   */
   readonly turns: number
   readonly limits: ObjectLimits
   /** Replace `limits` for deployed code in a private cluster. */
   readonly deployedLimits?: ObjectLimits
-  /** Only nodes with the cluster's secret are admitted, so a deploy through any of them is an operator's. */
+  /**
+   * Only nodes with the cluster's secret are admitted, so a deploy through any of them is an
+   * operator's.
+   */
   readonly isClosed?: boolean
   /** No stranger can run a node of the cluster, so each class and each deploy is an operator's. */
   readonly isPrivate?: boolean
-  /** Strangers can run nodes. Only the nodes in `exporters` are exempt from the rules for strangers (dht/model/src/peer-rules.ts). */
+  /**
+   * Strangers can run nodes. Only the nodes in `exporters` are exempt from the rules for strangers
+   * (dht/model/src/peer-rules.ts).
+   */
   readonly isOpenNetwork?: boolean
   readonly exporters?: readonly string[]
   readonly destinations?: DestinationUsers
@@ -28,44 +37,68 @@ export interface ObjectsOptions {
   readonly chainMs: number
   /** The limit on suspended handlers, over all objects. Further ones fail with BUSY. */
   readonly chains: number
-  /** Network operations that one object's handlers may start per `operationsMs`. This is also the maximum burst. */
+  /**
+   * Network operations that one object's handlers may start per `operationsMs`. This is also the
+   * maximum burst.
+   */
   readonly operations: number
-  /** Network operations that the handlers of all objects of one owner may start per `operationsMs`. This is also the maximum burst. */
+  /**
+   * Network operations that the handlers of all objects of one owner may start per `operationsMs`.
+   * This is also the maximum burst.
+   */
   readonly ownerOperations: number
   /** Milliseconds in which an empty bucket of operations refills completely. */
   readonly operationsMs: number
 
   // ── budgets (budgets/spending.ts) ──
-  /** Milliseconds of CPU that the handlers of one object may take per minute. This is also the maximum burst. */
+  /**
+   * Milliseconds of CPU that the handlers of one object may take per minute. This is also the
+   * maximum burst.
+   */
   readonly objectCpuMs: number
   /**
-   * Bytes that the handlers of one object may reply, send with their calls, and have copied by ticks and merges per minute. This is also
-   * the maximum burst.
+   * Bytes that the handlers of one object may reply, send with their calls, and have copied by
+   * ticks and merges per minute. This is also the maximum burst.
    */
   readonly objectBytes: number
-  /** Milliseconds of CPU that the handlers of all objects whose code one caller put may take per minute. This is also the maximum burst. */
+  /**
+   * Milliseconds of CPU that the handlers of all objects whose code one caller put may take per
+   * minute. This is also the maximum burst.
+   */
   readonly ownerCpuMs: number
   /**
-   * Bytes that the handlers of all objects whose code one caller put may reply and send with their calls per minute. This is also the
-   * maximum burst.
+   * Bytes that the handlers of all objects whose code one caller put may reply and send with their
+   * calls per minute. This is also the maximum burst.
    */
   readonly ownerBytes: number
   /**
-   * Percent of one core's time that all handlers may take over any ten seconds, as charged or as measured, whichever is more; 200: two
-   * cores.
+   * Percent of one core's time that all handlers may take over any ten seconds, as charged or as
+   * measured, whichever is more; 200: two cores.
    */
   readonly handlerPercent: number
   /** Milliseconds after which a changed debt of an object or an owner is stored. */
   readonly debtsMs: number
-  /** An owner may put or delete one of its objects once in this many milliseconds, even if the object's budget or its own is used up. */
+  /**
+   * An owner may put or delete one of its objects once in this many milliseconds, even if the
+   * object's budget or its own is used up.
+   */
   readonly reserveEveryMs: number
 
   // ── timers (events/timers.ts) ──
-  /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. In a room with connections, both are 100. */
+  /**
+   * Shortest interval of a timer (at least 100), and shortest time until its first tick, in
+   * milliseconds. In a room with connections, both are 100.
+   */
   readonly timerLeastMs: number
-  /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer, and its code never names setTimer. */
+  /**
+   * Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer,
+   * and its code never names setTimer.
+   */
   readonly timerEveryMs: number
-  /** Interval in which an object that defines selectReplicas chooses again, unless it says otherwise, in milliseconds. */
+  /**
+   * Interval in which an object that defines selectReplicas chooses again, unless it says
+   * otherwise, in milliseconds.
+   */
   readonly selectEveryMs: number
 
   // ── bounds on the replication that objects choose (events/own-replication.ts) ──
@@ -75,7 +108,9 @@ export interface ObjectsOptions {
   readonly lifetimeLeastMs: number
   /** Longest lifetime that an object may give itself, in milliseconds. */
   readonly lifetimeMostMs: number
-  /** Shortest interval in which an object may choose again who holds copies of it, in milliseconds. */
+  /**
+   * Shortest interval in which an object may choose again who holds copies of it, in milliseconds.
+   */
   readonly selectLeastMs: number
 }
 
@@ -104,7 +139,8 @@ export const OBJECTS_DEFAULTS: ObjectsOptions = {
   // Even with the most expensive events, this is less than 1 % of a core for each owning node.
   reserveEveryMs: 5_000,
   handlerPercent: TUNING_OPTIONS.handlerPercent.default,
-  // Shorter than the coordinator's timeout, so that the client learns the cause. Long enough to find three nodes down, one after another.
+  // Shorter than the coordinator's timeout, so that the client learns the cause. Long enough to
+  // find three nodes down, one after another.
   chainMs: 4_000,
   // Half the number of suspended handlers that one sandbox worker can hold.
   chains: 1_000

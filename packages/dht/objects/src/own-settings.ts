@@ -1,11 +1,14 @@
-// Finds the runs of handlers that a setting of this node would spoil unnoticed. A request that exceeds a limit fails with its code, and is declined for that
-// (request-path/src/request/declining.ts). But a handler sees a refused call as an exception, and an event continues after a failed tick, merge or upgrade.
-// A put reports whether its signature counts, and stores the node's default intervals with the object.
+// Finds the runs of handlers that a setting of this node would spoil unnoticed. A request that
+// exceeds a limit fails with its code, and is declined for that
+// (request-path/src/request/declining.ts). But a handler sees a refused call as an exception, and
+// an event continues after a failed tick, merge or upgrade. A put reports whether its signature
+// counts, and stores the node's default intervals with the object.
 //
-// So the node leaves such an event to the next home. The last home that is up runs it anyway, because all nodes may have the same setting.
+// So the node leaves such an event to the next home. The last home that is up runs it anyway,
+// because all nodes may have the same setting.
 //
-// On an open network, a home also leaves events to the next if it allows handlers fewer or shorter calls than the default, or would give new code
-// another default interval.
+// On an open network, a home also leaves events to the next if it allows handlers fewer or shorter
+// calls than the default, or would give new code another default interval.
 import {
   type Failure,
   HIGHEST_OBJECT_LIMITS,

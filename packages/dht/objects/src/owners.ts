@@ -1,8 +1,11 @@
-// The rules for objects with an owner (model/src/record/ownership.ts). The claim of a request was verified on arrival (request-path/src/request/proofs.ts).
+// The rules for objects with an owner (model/src/record/ownership.ts). The claim of a request was
+// verified on arrival (request-path/src/request/proofs.ts).
 //
 //   - Only a deploy changes the code of an owned object, and only with the key that holds it.
-//   - An object becomes a key's only by that key's own request: when it creates the object, or adopts it. Handing it on only says who may adopt it.
-//   - Values are left to the handlers, and so are deletes if there is an onDelete. But no value may replace the object, or stand beside it.
+//   - An object becomes a key's only by that key's own request: when it creates the object, or
+//     adopts it. Handing it on only says who may adopt it.
+//   - Values are left to the handlers, and so are deletes if there is an onDelete. But no value may
+//     replace the object, or stand beside it.
 import {
   areRelated,
   type Content,
@@ -32,7 +35,9 @@ import {
 import type { EventFacts } from './step.ts'
 import type { TurnRequest } from './turn-request.ts'
 
-/** Whether the holder of the public key has signed the text. It may throw if the key is malformed. */
+/**
+ * Whether the holder of the public key has signed the text. It may throw if the key is malformed.
+ */
 export type IsSigned = (publicKey: string, text: string, signature: string) => boolean
 
 /** Every event of an owned object needs its signature checked. */
@@ -83,7 +88,10 @@ function withOwnership<Version extends Content>(version: Version, ownership: Own
   return { ...version, ownership, code: { ...code, handlers } }
 }
 
-/** The new version of a put or a deploy, with the owner that the request gives it. @param former the ownership of the versions that it replaces */
+/**
+ * The new version of a put or a deploy, with the owner that the request gives it.
+ * @param former the ownership of the versions that it replaces
+ */
 export function asClaimed(request: PutRequest, content: Content, former?: Ownership): Content {
   const { claim } = request
   if (claim === undefined) return content
@@ -100,7 +108,10 @@ export function asClaimed(request: PutRequest, content: Content, former?: Owners
   })
 }
 
-/** The first version of an object. If the key's last object had the same owner, the new one follows it (model/src/record/predecessors.ts). */
+/**
+ * The first version of an object. If the key's last object had the same owner, the new one follows
+ * it (model/src/record/predecessors.ts).
+ */
 export function asCreated({ request, record }: EventFacts<PutRequest>, content: Content): Content {
   const ended = withoutOutranked(record).siblings.findLast(
     ({ ownership }) => ownership !== undefined && holderOf(ownership) === request.claim?.key
@@ -116,7 +127,10 @@ export function changesHands(
   return titleOf(ownership) !== titleOf({ key, handTo })
 }
 
-/** Whether the state comes from code that a former owner has deployed, so that the present owner has to vouch for it. */
+/**
+ * Whether the state comes from code that a former owner has deployed, so that the present owner has
+ * to vouch for it.
+ */
 export function needsAdoption({ version, successor }: Replaced): boolean {
   const former = version.ownership
   const present = successor.ownership
@@ -126,7 +140,10 @@ export function needsAdoption({ version, successor }: Replaced): boolean {
   return !wasStillOwner
 }
 
-/** Why the object is not the one that the reader demands. As with a pin, a get or a delete of an absent object passes. */
+/**
+ * Why the object is not the one that the reader demands. As with a pin, a get or a delete of an
+ * absent object passes.
+ */
 export function ownerMismatch({ request, live }: EventFacts): Failure | undefined {
   const ownedBy = demandedOwner(request)
   if (ownedBy === undefined) return undefined
@@ -142,7 +159,10 @@ export function ownerMismatch({ request, live }: EventFacts): Failure | undefine
   return { code: 'OWNER_MISMATCH', message, details: { ownedBy, ...defined({ found }) } }
 }
 
-/** Whether the key that holds the object has signed the request. A delete that was signed before the last deploy may be meant for an earlier object. */
+/**
+ * Whether the key that holds the object has signed the request. A delete that was signed before the
+ * last deploy may be meant for an earlier object.
+ */
 export function provesOwner(request: TurnRequest, ownership: Ownership): boolean {
   const claim = claimOf(request)
   return (
@@ -169,7 +189,10 @@ export function deployRefusal(
   return undefined
 }
 
-/** Why the owner's proof may not create an object: it has been used for an earlier one, or is older than that. */
+/**
+ * Why the owner's proof may not create an object: it has been used for an earlier one, or is older
+ * than that.
+ */
 export function creationRefusal({ request, record }: EventFacts): Failure | undefined {
   const claim = claimOf(request)
   const isUsed = ({ ownership }: Sibling): boolean =>

@@ -1,12 +1,16 @@
-// Suspends methods that await reads of other instances (dht/model/src/reads.ts). The reading method keeps its place in its instance's mailbox, so its call
-// stays a transaction. While it waits, it releases the instance's lock (the gate, mailbox.ts) to reads by other instances, which see the state before its
-// call. A method that is being read cannot read further, so no cycle of waiting instances can form.
+// Suspends methods that await reads of other instances (dht/model/src/reads.ts). The reading method
+// keeps its place in its instance's mailbox, so its call stays a transaction. While it waits, it
+// releases the instance's lock (the gate, mailbox.ts) to reads by other instances, which see the
+// state before its call. A method that is being read cannot read further, so no cycle of waiting
+// instances can form.
 //
 //   deciding ──wait──► calling ──every read is answered, or one is not──► returning ──it has the gate again──► deciding
 //
-// What the other method throws rejects the reader's promise. An outage fails the reader's event, as does waiting for `chainMs` in all.
-// A turn is one execution of an event (turn.ts), and the diagram shows its phases. A chain is its suspended handler in the sandbox. A turn may wait several
-// times: a `Wait` has the unanswered reads (`open`) and the results of one wait, and `turn.reading` adds up the time and the usage of all.
+// What the other method throws rejects the reader's promise. An outage fails the reader's event, as
+// does waiting for `chainMs` in all. A turn is one execution of an event (turn.ts), and the diagram
+// shows its phases. A chain is its suspended handler in the sandbox. A turn may wait several times:
+// a `Wait` has the unanswered reads (`open`) and the results of one wait, and `turn.reading` adds
+// up the time and the usage of all.
 import {
   bareKey,
   type Cancel,
@@ -57,7 +61,10 @@ interface Wait {
 /** How many timed-out reads are remembered (`#silentAt`). */
 const SILENT = 1_024
 
-/** Retries of a call wait outside the mailbox until the call has ended. They enter it within this time, and then count as having queued behind it. */
+/**
+ * Retries of a call wait outside the mailbox until the call has ended. They enter it within this
+ * time, and then count as having queued behind it.
+ */
 const ATTEMPTS_MS = 500
 
 export class Reads {
@@ -106,8 +113,9 @@ export class Reads {
     if ('code' in result) return this.#end(wait, result)
     const reading = wait.turn.reading as Reading
     const { request, caller } = wait.turn
-    // A watcher, and a room's connection, follow what the handler has read. A connection's event is a plain 'call', its 'join', or an 'emit',
-    // which is how its access is checked again (ordered/classes/src/rooms/access.ts).
+    // A watcher, and a room's connection, follow what the handler has read. A connection's event is
+    // a plain 'call', its 'join', or an 'emit', which is how its access is checked again
+    // (ordered/classes/src/rooms/access.ts).
     const { event = 'call' } = caller.connection ?? {}
     if (isForWatcher(request) || event !== 'call') reading.seen.push(seenRead(read, response))
     reading.usage = addUsage(reading.usage, usageOfRead(response))
@@ -146,7 +154,10 @@ export class Reads {
     }
   }
 
-  /** Calls that have queued behind a read which timed out share its failure. Each would otherwise block their instance for as long again. */
+  /**
+   * Calls that have queued behind a read which timed out share its failure. Each would otherwise
+   * block their instance for as long again.
+   */
   #sharedOutage(turn: Turn, reads: readonly ReadCall[]): Failure | undefined {
     const since = turn.startedAt - ATTEMPTS_MS
     const silent = reads.find(
@@ -202,7 +213,9 @@ function refusalOf(
   return calls.length > 0 ? NO_CALLS : undefined
 }
 
-/** What settles the reader's promise, or the failure of the reader if the instance could not answer. */
+/**
+ * What settles the reader's promise, or the failure of the reader if the instance could not answer.
+ */
 export function resultOfRead(
   { id, key, method }: ReadCall,
   response: ClientResponse
@@ -219,17 +232,24 @@ export function resultOfRead(
     code === 'HANDLER_THREW'
       ? { code: String(thrown), message: String(thrownMessage) }
       : { code, message }
-  // Say which read has failed, or the reader's caller would take these codes for errors in its own call.
+  // Say which read has failed, or the reader's caller would take these codes for errors in its own
+  // call.
   const isUnrun = /^(?:METHOD_UNKNOWN|ARGUMENTS_INVALID)$/.test(failure.code)
   if (code !== 'HANDLER_THREW' || isUnrun)
     failure.message = `reading ${method.slice(0, 64)} of ${key} has failed: ${failure.message}`
   return { id, ok: false, failure }
 }
 
-/** The steps that a read is charged for the nodes' work, besides its method. That work takes about a quarter of a millisecond. */
+/**
+ * The steps that a read is charged for the nodes' work, besides its method. That work takes about a
+ * quarter of a millisecond.
+ */
 export const READ_STEPS = 2 ** 17
 
-/** From this many steps on, a handler's failure reports them in its details, as the failure of a long run does. */
+/**
+ * From this many steps on, a handler's failure reports them in its details, as the failure of a
+ * long run does.
+ */
 const NAMED_STEPS = 2 ** 20
 
 /** What a read adds to the usage of its reader, so that a visitor pays for it. */
@@ -238,7 +258,10 @@ export function usageOfRead(response: ClientResponse): Usage {
   return { ...usage, steps: usage.steps + READ_STEPS }
 }
 
-/** The response of a turn that has read other instances: with their usage, and for a watcher with the reads themselves. */
+/**
+ * The response of a turn that has read other instances: with their usage, and for a watcher with
+ * the reads themselves.
+ */
 export function withReads(response: ClientResponse, { seen, usage }: Reading): ClientResponse {
   const reads =
     seen.length === 0 || (!response.ok && retryOf(response.failure) !== 'no') ? {} : { reads: seen }

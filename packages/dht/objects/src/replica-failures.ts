@@ -1,5 +1,6 @@
-// The failures of timers with on: 'replica' at this node, for inspections. An inspection comes to the object's coordinator, which is one of the replicas.
-// They stay in memory, because a tick at a replica must not make a new version of the object.
+// The failures of timers with on: 'replica' at this node, for inspections. An inspection comes to
+// the object's coordinator, which is one of the replicas. They stay in memory, because a tick at a
+// replica must not make a new version of the object.
 import { type Key, LruMap, type Sibling, TIMERS, type TimerFailure } from '@halley/model'
 
 /** How a tick at this replica has ended. */
@@ -44,7 +45,10 @@ function programOf({ born, code }: Sibling): string {
   return `${born} ${code?.hash}`
 }
 
-/** The failures with this one in place of the timer's last, or with none of that timer. Cleared timers could add up, so the oldest go. */
+/**
+ * The failures with this one in place of the timer's last, or with none of that timer. Cleared
+ * timers could add up, so the oldest go.
+ */
 export function withFailure(
   failures: readonly TimerFailure[],
   timer: string,

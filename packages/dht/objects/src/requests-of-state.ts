@@ -1,5 +1,6 @@
-// Notes in each new version which request has made its state, so that equal results of different requests do not
-// count as one (model/src/record/reconcile.ts). Creations and deploys need no note: run twice, they are one change.
+// Notes in each new version which request has made its state, so that equal results of different
+// requests do not count as one (model/src/record/reconcile.ts). Creations and deploys need no note:
+// run twice, they are one change.
 import {
   areSameBytes,
   type Content,

@@ -1,8 +1,12 @@
-// Rivals: objects that were created under one key without knowing of each other, such as on both sides of a partition. Each has its own incarnation id
-// (`born`) and its own `local`. The key belongs to the one that its homes held first (model/record/seniority.ts), and the others are outranked:
+// Rivals: objects that were created under one key without knowing of each other, such as on both
+// sides of a partition. Each has its own incarnation id (`born`) and its own `local`. The key
+// belongs to the one that its homes held first (model/record/seniority.ts), and the others are
+// outranked:
 //
-//   - An outranked rival decides nothing, unless a pin or its owner's key selects it. It only adds its response to a get, as a sibling.
-//   - If the homes cannot tell which came first, each decides for its own versions. The event fails only if all with a handler refuse or fail.
+//   - An outranked rival decides nothing, unless a pin or its owner's key selects it. It only adds
+//     its response to a get, as a sibling.
+//   - If the homes cannot tell which came first, each decides for its own versions. The event fails
+//     only if all with a handler refuse or fail.
 //
 // A private cluster has no strangers, and so no rivals: such objects count as versions of one.
 import {
@@ -38,7 +42,10 @@ export interface Rivalry {
   readonly outranked: ReadonlySet<string>
   /** The versions that the event neither sees nor supersedes. */
   readonly passedOver: readonly Sibling[]
-  /** Those of them that belong to the event's object, and only lack its new code (current-versions.ts). */
+  /**
+   * Those of them that belong to the event's object, and only lack its new code
+   * (current-versions.ts).
+   */
   readonly replaced?: readonly Replaced[]
 }
 
@@ -56,7 +63,10 @@ interface Event extends Pick<Versions, 'options'> {
   readonly caller: Caller
 }
 
-/** The live versions that an event sees. Outranked ones come first, because the last version stands for the object. */
+/**
+ * The live versions that an event sees. Outranked ones come first, because the last version stands
+ * for the object.
+ */
 export function select(event: Event, record: ObjectRecord, alive: readonly Sibling[]): Selection {
   if (event.options.isOpenNetwork !== true || !hasSeveralIncarnations(record))
     return { live: alive }
@@ -79,7 +89,10 @@ export function select(event: Event, record: ObjectRecord, alive: readonly Sibli
   return { live, rivalry: { outranked: isForRival ? new Set() : losers, passedOver } }
 }
 
-/** The test for the object that the request names: by a pin, by the owner that it demands, or by the key that has signed it. */
+/**
+ * The test for the object that the request names: by a pin, by the owner that it demands, or by the
+ * key that has signed it.
+ */
 function wantedBy(request: TurnRequest): ((version: Sibling) => boolean) | undefined {
   const [pin, owner, signer] = [pinOf(request), demandedOwner(request), claimOf(request)?.key]
   if ((pin ?? owner ?? signer) === undefined) return undefined
@@ -93,7 +106,10 @@ function isAmong(versions: readonly Sibling[], { born }: Sibling): boolean {
   return versions.some((version) => version.born === born)
 }
 
-/** Whether the version has the code and the owner of one of `own`, or is an instance like it. Other code must not receive what a client sends, such as a password. */
+/**
+ * Whether the version has the code and the owner of one of `own`, or is an instance like it. Other
+ * code must not receive what a client sends, such as a password.
+ */
 export function isKin({ code, ownership }: Sibling, own: readonly Sibling[]): boolean {
   return own.some(
     (one) =>
@@ -102,7 +118,10 @@ export function isKin({ code, ownership }: Sibling, own: readonly Sibling[]): bo
   )
 }
 
-/** Whether an event for the object (`own`) sees an outranked rival. A write sees those that it may merge or supersede. */
+/**
+ * Whether an event for the object (`own`) sees an outranked rival. A write sees those that it may
+ * merge or supersede.
+ */
 function takesPart({ request, caller }: Event, rival: Sibling, own: readonly Sibling[]): boolean {
   const isForeign = !isKin(rival, own)
   // An instance would make the key that of a class.
@@ -155,13 +174,17 @@ export function hasRivals(facts: Versions): boolean {
   return others.some(({ born }) => born !== first?.born)
 }
 
-/** A key for grouping versions by object: equal for the versions of one object, and different for its rivals. */
+/**
+ * A key for grouping versions by object: equal for the versions of one object, and different for
+ * its rivals.
+ */
 export function objectIdOf(facts: Versions, { born }: Sibling): string {
   return hasRivals(facts) ? born : ''
 }
 
 /**
- * The versions whose refusal or error does not end the event: those of an outranked rival, and those whose rival of equal rank may still accept it.
+ * The versions whose refusal or error does not end the event: those of an outranked rival, and
+ * those whose rival of equal rank may still accept it.
  *
  * @param outcomes those of the first few of `versions`
  */
@@ -183,9 +206,11 @@ export function ignoredRefusers(
 }
 
 /**
- * Sets the incarnation and the owning node of a version that replaces several. Outranked rivals pass on neither. The successor of equal rivals gets a new
- * incarnation, and an owning node only if they all have the same. Otherwise one rival would gain power over the result: a node that knows the incarnation may
- * bypass the handlers (dht/replication/src/replica/senders.ts), and so may the owning node.
+ * Sets the incarnation and the owning node of a version that replaces several. Outranked rivals
+ * pass on neither. The successor of equal rivals gets a new incarnation, and an owning node only if
+ * they all have the same. Otherwise one rival would gain power over the result: a node that knows
+ * the incarnation may bypass the handlers (dht/replication/src/replica/senders.ts), and so may the
+ * owning node.
  *
  * @param successor has the incarnation and the owning node of the last of `replaced`
  */
@@ -207,7 +232,8 @@ export function withInheritedIdentity<Version extends Pick<Sibling, 'born' | 'ow
 
 // ── `local` ──
 //
-// A replica stores one `local` for a key. While there are rivals, that is a table (model/src/stored/local-state.ts).
+// A replica stores one `local` for a key. While there are rivals, that is a table
+// (model/src/stored/local-state.ts).
 
 type Table = Readonly<Record<string, EncodedValue>>
 
@@ -226,7 +252,10 @@ function encoded(table: Table): EncodedValue {
   return encodeValue([RIVALS_MARK, table], 'the local state', Number.POSITIVE_INFINITY)
 }
 
-/** `local` for an event: the object's own, or the table if there are rivals. What is stored may have the other form, if rivals have come or gone since. */
+/**
+ * `local` for an event: the object's own, or the table if there are rivals. What is stored may have
+ * the other form, if rivals have come or gone since.
+ */
 export function localFor(facts: Versions, packed: Uint8Array | null): EncodedValue | null {
   if (packed === null) return null
   const [born, live] = [incarnationOf(packed), present(facts)]

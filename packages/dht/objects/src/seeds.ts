@@ -1,5 +1,6 @@
-// Derives the random seed of each event (turn). A handler may learn its own seed, which must tell it nothing about any other. So the seeds are slices of a
-// hash of the node's secret. One hash serves 32 turns.
+// Derives the random seed of each event (turn). A handler may learn its own seed, which must tell
+// it nothing about any other. So the seeds are slices of a hash of the node's secret. One hash
+// serves 32 turns.
 import { createHash } from 'node:crypto'
 
 const SEED_DIGITS = 64

@@ -1,4 +1,5 @@
-// Checks and encodes what handlers give to comet.send and comet.webhook, and the requests of workflows.
+// Checks and encodes what handlers give to comet.send and comet.webhook, and the requests of
+// workflows.
 
 import {
   EXCHANGE_BYTES,
@@ -64,7 +65,10 @@ const READERS: Partial<Record<string, (action: SendAction) => Send>> = {
 
 const NO_REQUEST = { kind: 'request', to: '', method: '', content: new Uint8Array() } as const
 
-/** An abort is not sent. It closes the sender's requests that have its context, or all of them if it has none. */
+/**
+ * An abort is not sent. It closes the sender's requests that have its context, or all of them if it
+ * has none.
+ */
 function isAbortedBy({ context }: Send, send: Send): boolean {
   if (send.kind !== 'request' || send.isAbort) return false
   return (

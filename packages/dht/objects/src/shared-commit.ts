@@ -1,13 +1,16 @@
-// Combines the changes of several events of a busy always-writable object into one quorum write. The events run one after the other, each on
-// the state that the one before left in memory. turns/shared-commits.ts decides when such a write begins.
+// Combines the changes of several events of a busy always-writable object into one quorum write.
+// The events run one after the other, each on the state that the one before left in memory.
+// turns/shared-commits.ts decides when such a write begins.
 //
-// A turn is one execution of an event (turn.ts). A turn cannot join if it would delay the others or reveal
-// their changes early: it still waits for the origin's permission to write, or its handler calls the network. Deletions, imports, changes of the quorum and
-// background events are rare, and commit alone.
+// A turn is one execution of an event (turn.ts). A turn cannot join if it would delay the others or
+// reveal their changes early: it still waits for the origin's permission to write, or its handler
+// calls the network. Deletions, imports, changes of the quorum and background events are rare, and
+// commit alone.
 //
-// Invariant: each event makes a version with an id (a dot) of its own, although only the last may reach a disk. A shared dot would let a client that
-// saw an intermediate state supersede the later ones unseen. The dots are predicted from the object's previous write, and the replica
-// refuses the commit if they would be different.
+// Invariant: each event makes a version with an id (a dot) of its own, although only the last may
+// reach a disk. A shared dot would let a client that saw an intermediate state supersede the later
+// ones unseen. The dots are predicted from the object's previous write, and the replica refuses the
+// commit if they would be different.
 import {
   type Actor,
   applyEdits,
@@ -29,15 +32,23 @@ import type { Turn } from './turn.ts'
 export interface Member {
   readonly turn: Turn
   readonly response: ClientResponse | undefined
-  /** Whether the turn has changes of its own. Otherwise it has only seen those of earlier members. */
+  /**
+   * Whether the turn has changes of its own. Otherwise it has only seen those of earlier members.
+   */
   readonly writes: boolean
 }
 
-/** The first member waits for the handlers of all others, so their number and their time are limited. */
+/**
+ * The first member waits for the handlers of all others, so their number and their time are
+ * limited.
+ */
 const MEMBERS = 128
 const GATHER_MS = 25
 
-/** Failures of a write that has stored nothing anywhere, and that one member may have caused. All members then run again, each alone. */
+/**
+ * Failures of a write that has stored nothing anywhere, and that one member may have caused. All
+ * members then run again, each alone.
+ */
 export const REFUSED_UNSTORED: ReadonlySet<string> = new Set([
   'BUSY',
   'STORAGE_EXCEEDED',
@@ -53,7 +64,10 @@ export function mayShare({ request, isAlone }: Turn): boolean {
   return request.op === 'put' && request.restored === undefined
 }
 
-/** Whether the turn's commit may become part of a shared one. @param actor the id under which this node last wrote the object */
+/**
+ * Whether the turn's commit may become part of a shared one.
+ * @param actor the id under which this node last wrote the object
+ */
 export function isShareable(
   { edits, quorum }: Commit,
   turn: Turn,
@@ -69,7 +83,10 @@ export class SharedCommit {
   readonly members: Member[] = []
   /** How often the process had been paused when the first member joined. */
   readonly pauses: number
-  /** The changes of all members. It keeps `byGet`, which lets some copies be written late, only if the commit of every member has it. */
+  /**
+   * The changes of all members. It keeps `byGet`, which lets some copies be written late, only if
+   * the commit of every member has it.
+   */
   commit: Commit
   /** The object after them. */
   #record: ObjectRecord
@@ -87,7 +104,10 @@ export class SharedCommit {
     return this.members.length < MEMBERS && now < this.#until
   }
 
-  /** Whether the changes can go into the same write. Another coordinator may have changed the object's quorum meanwhile. */
+  /**
+   * Whether the changes can go into the same write. Another coordinator may have changed the
+   * object's quorum meanwhile.
+   */
   fits({ quorum }: Commit): boolean {
     return sameQuorum(quorum, this.commit.quorum)
   }

@@ -1,4 +1,5 @@
-// Checks the sizes that an event must not exceed: of a value that handlers receive, and of the concurrent versions (siblings) of an object.
+// Checks the sizes that an event must not exceed: of a value that handlers receive, and of the
+// concurrent versions (siblings) of an object.
 import {
   applyEdits,
   type Content,
@@ -32,10 +33,11 @@ export function tooLargeForHandlers(
 }
 
 /**
- * A failure if the edits would leave too many concurrent versions, or too large ones. Edits that make them fewer or
- * smaller are always allowed.
+ * A failure if the edits would leave too many concurrent versions, or too large ones. Edits that
+ * make them fewer or smaller are always allowed.
  *
- * So is a deploy that may repair the object: it adds no version, and with an onMerge only the limit of a record bounds its bytes.
+ * So is a deploy that may repair the object: it adds no version, and with an onMerge only the limit
+ * of a record bounds its bytes.
  */
 export function siblingsFull(
   record: ObjectRecord,

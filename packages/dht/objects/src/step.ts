@@ -1,6 +1,7 @@
-// An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
-// EventFacts: the request, the object and the outcomes so far. Each kind of event has its file in events/. This file has the types that
-// they share, and builds their steps; edits.ts builds what they write.
+// An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The
+// next step is a pure function of the EventFacts: the request, the object and the outcomes so far.
+// Each kind of event has its file in events/. This file has the types that they share, and builds
+// their steps; edits.ts builds what they write.
 
 import {
   type Attachments,
@@ -44,7 +45,10 @@ import { hasRivals, partOf, present, type Rivalry } from './rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from './size-limits.ts'
 import { deploys, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-/** Returns a failure if a node on an open network must not do this to a class (ordered/classes/src/classes/guard.ts). */
+/**
+ * Returns a failure if a node on an open network must not do this to a class
+ * (ordered/classes/src/classes/guard.ts).
+ */
 export type ClassGuard = (
   request: TurnRequest,
   live: readonly Sibling[],
@@ -52,7 +56,10 @@ export type ClassGuard = (
   isStranger: boolean
 ) => Failure | undefined
 
-/** Whom a class and its instances belong to: the public key of its `owner`, or else the node that first deployed it. */
+/**
+ * Whom a class and its instances belong to: the public key of its `owner`, or else the node that
+ * first deployed it.
+ */
 export interface ClassCreator {
   readonly owner?: string | undefined
   readonly creator?: NodeId | undefined
@@ -67,17 +74,31 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
-  /** The object's live versions (neither deleted nor expired), with the latest write last. One stands for all that count as one. */
+  /**
+   * The object's live versions (neither deleted nor expired), with the latest write last. One
+   * stands for all that count as one.
+   */
   readonly live: readonly Sibling[]
-  /** If the record has siblings: the stored versions that each live one stands for, by its `dot` object, which its copies share. */
+  /**
+   * If the record has siblings: the stored versions that each live one stands for, by its `dot`
+   * object, which its copies share.
+   */
   readonly standsFor?: ReadonlyMap<Dot, readonly Dot[]>
-  /** Present if the versions do not count alike. Then `live` has only those that rivals.ts and current-versions.ts select, in their order. */
+  /**
+   * Present if the versions do not count alike. Then `live` has only those that rivals.ts and
+   * current-versions.ts select, in their order.
+   */
   readonly rivalry?: Rivalry | undefined
-  /** Live versions that a merge, an upgrade or a constructor has made in this event. They are not stored yet. Each has the dots that it replaces. */
+  /**
+   * Live versions that a merge, an upgrade or a constructor has made in this event. They are not
+   * stored yet. Each has the dots that it replaces.
+   */
   readonly made: ReadonlyMap<Sibling, readonly Dot[]>
   /** This replica's private data of the object, which is never replicated. Null if it has none. */
   readonly local: EncodedValue | null
-  /** What an ordered object stores beside its state, such as rows, as it was when the event began. */
+  /**
+   * What an ordered object stores beside its state, such as rows, as it was when the event began.
+   */
   readonly attachments?: Attachments | undefined
   /** For an ordered object: the term of its leader. */
   readonly term?: number | undefined
@@ -85,13 +106,16 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly ticks: Ticks
   readonly options: ObjectsOptions
   /**
-   * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
-   * version itself.
+   * If the key belongs to a class, the version that this node's catalog names for it. Absent in the
+   * call of a method, which names the version itself.
    */
   readonly target?: ClassTarget | undefined
   /** For a call: whether its method is known to change instances (budgets/writing-methods.ts). */
   readonly isWritingCall?: boolean
-  /** Whether the caller's node is neither a replica of the object, nor named by this node's operator. */
+  /**
+   * Whether the caller's node is neither a replica of the object, nor named by this node's
+   * operator.
+   */
   readonly stranger?: true | undefined
   /** Present on an open network, unless the operator has named the caller's node. */
   readonly guard?: ClassGuard | undefined
@@ -123,16 +147,25 @@ export type Step =
       readonly ticked?: ReplicaTick
       /** The nodes that selectReplicas has chosen. */
       readonly chosen?: readonly NodeId[]
-      /** A rule that the handler has broken, for the object's log. Its changes are then not part of the commit. */
+      /**
+       * A rule that the handler has broken, for the object's log. Its changes are then not part of
+       * the commit.
+       */
       readonly violation?: Failure | undefined
       readonly answer: Answer
     }
-  /** `failure` goes to the client. `violation` goes to the object's log: the handler ended without an error, but broke a rule. */
+  /**
+   * `failure` goes to the client. `violation` goes to the object's log: the handler ended without
+   * an error, but broke a rule.
+   */
   | { readonly do: 'fail'; readonly failure: Failure; readonly violation?: Failure }
 
 export type CommitStep = Step & { do: 'commit' }
 
-/** The answer, from the committed record and the dots of the new versions, in the order of the edits. */
+/**
+ * The answer, from the committed record and the dots of the new versions, in the order of the
+ * edits.
+ */
 export type Answer = (record: ObjectRecord, dots: readonly Dot[]) => AnswerParts
 
 export interface AnswerParts {
@@ -150,7 +183,9 @@ export interface AnswerParts {
 /** The answer of an event that has nothing to tell but the object's context. */
 export const contextOnly: Answer = ({ context }) => ({ context })
 
-/** The step, or a failure if its edits would leave too many concurrent versions, or too large ones. */
+/**
+ * The step, or a failure if its edits would leave too many concurrent versions, or too large ones.
+ */
 export function unlessSiblingsFull(facts: EventFacts, step: CommitStep): Step {
   const isDeploy = deploys(facts.request)
   if (siblingsFull(facts.record, step.edits, isDeploy) === undefined) return step
@@ -160,8 +195,9 @@ export function unlessSiblingsFull(facts: EventFacts, step: CommitStep): Step {
 }
 
 /**
- * A client's edit that also supersedes the deleted and expired versions of its object, as a put of a new object does. No onMerge gets those, so they
- * would keep their room for ever. One stays if a concurrent write still needs its code.
+ * A client's edit that also supersedes the deleted and expired versions of its object, as a put of
+ * a new object does. No onMerge gets those, so they would keep their room for ever. One stays if a
+ * concurrent write still needs its code.
  */
 function withEnded({ record, now, rivalry }: EventFacts, edit: Edit): Edit {
   if (edit.derived !== undefined) return edit
@@ -184,11 +220,13 @@ export function invoke(
   const failure = putTooLarge(facts, source, event, parts, isDeployed)
   if (failure !== undefined) return { do: 'fail', failure }
   const { request, caller, now, seed, outcomes } = facts
-  // A merge must be the same at all replicas, so it gets no `local`. A restricted get (events/restricted.ts) gets none either: `local` may limit
-  // the rate of gets, for example, so only the coordinator's copy of it is valid.
+  // A merge must be the same at all replicas, so it gets no `local`. A restricted get
+  // (events/restricted.ts) gets none either: `local` may limit the rate of gets, for example, so
+  // only the coordinator's copy of it is valid.
   const isDirect = isGetOrCall(request) && request.restriction === 'no-side-effects'
-  // Rivals are objects that were created under one key without knowing of each other, and each has its own part of `local` (rivals.ts). `rival` is the
-  // incarnation id of the one that runs, null for a new object beside them, and undefined if the key has no rivals.
+  // Rivals are objects that were created under one key without knowing of each other, and each has
+  // its own part of `local` (rivals.ts). `rival` is the incarnation id of the one that runs, null
+  // for a new object beside them, and undefined if the key has no rivals.
   const rival = hasRivals(facts) ? incarnationWith(facts, parts.state ?? parts.incoming) : undefined
   let local = event === 'merge' || isDirect || rival === null ? null : localAfter(facts)
   if (typeof rival === 'string') local = partOf(local, rival)
@@ -212,7 +250,10 @@ export function invoke(
   return { do: 'invoke', invocation }
 }
 
-/** The incarnation of the live version whose state this is. Null if there is none, as for the new object of a put. */
+/**
+ * The incarnation of the live version whose state this is. Null if there is none, as for the new
+ * object of a put.
+ */
 function incarnationWith(facts: EventFacts, state: EncodedValue | undefined): string | null {
   return present(facts).find((version) => plainStateOf(version) === state)?.born ?? null
 }
@@ -223,7 +264,8 @@ function seedOf(ofEvent: () => string, invocationNumber: number): () => string {
 }
 
 /**
- * The reason why the code or the value of a put is refused, or undefined. Stored objects keep running even if the limits have been lowered.
+ * The reason why the code or the value of a put is refused, or undefined. Stored objects keep
+ * running even if the limits have been lowered.
  */
 function putTooLarge(
   { request, options }: EventFacts,
@@ -258,17 +300,22 @@ export function localChange(facts: EventFacts): { local?: EncodedValue } {
   return {}
 }
 
-/** Runs the rest of the event, on the versions that its first `invocationCount` invocations have made. */
+/**
+ * Runs the rest of the event, on the versions that its first `invocationCount` invocations have
+ * made.
+ */
 export function nextStage<C extends EventFacts>(
   facts: C,
   invocationCount: number,
   event: (facts: C) => Step
 ): Step {
   const local = localChange({ ...facts, outcomes: facts.outcomes.slice(0, invocationCount) })
-  // Invocations are seeded by their number, which begins at 0 again in this stage. The `+` keeps the seeds distinct.
+  // Invocations are seeded by their number, which begins at 0 again in this stage. The `+` keeps
+  // the seeds distinct.
   const seed = (): string => `${facts.seed()}+`
   const step = event({ ...facts, ...local, seed, outcomes: facts.outcomes.slice(invocationCount) })
-  // What the earlier stages did to the replica's private data (`local`) is kept only if the event writes a version. A later stage's `local` overrides it.
+  // What the earlier stages did to the replica's private data (`local`) is kept only if the event
+  // writes a version. A later stage's `local` overrides it.
   return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
@@ -284,7 +331,10 @@ const HOW_REFUSED = {
   onDelete: '. It permits a delete only by returning true'
 }
 
-/** The step that fails a deploy, because its code has failed. The message says that this was not the stored code. */
+/**
+ * The step that fails a deploy, because its code has failed. The message says that this was not the
+ * stored code.
+ */
 export function failDeploy({ failure }: Failed): Step {
   if (NOT_THE_HANDLERS_FAULT.has(failure.code)) return { do: 'fail', failure }
   const { code, message, details } = failure
@@ -298,7 +348,10 @@ export function failDeploy({ failure }: Failed): Step {
   }
 }
 
-/** The named properties of a version's state. Undefined if it has none, or is malformed: states from peers are stored undecoded. */
+/**
+ * The named properties of a version's state. Undefined if it has none, or is malformed: states from
+ * peers are stored undecoded.
+ */
 export function propertiesOf(
   version: Pick<Content, 'state'>
 ): Readonly<Record<string, unknown>> | undefined {

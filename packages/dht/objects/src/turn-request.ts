@@ -1,5 +1,6 @@
-// The requests that start an event, and the questions that the core asks about them. Besides the requests of clients, there are three that
-// the node makes itself: a merge, a tick of a timer, and a choice of replicas.
+// The requests that start an event, and the questions that the core asks about them. Besides the
+// requests of clients, there are three that the node makes itself: a merge, a tick of a timer, and
+// a choice of replicas.
 import type { Caller, ClientRequest, Key, NodeId, Timer } from '@halley/model'
 
 /** Replication has found concurrent versions that onMerge can merge. */
@@ -29,7 +30,10 @@ interface RequestAtNode {
   readonly options: { readonly isClosed?: boolean }
 }
 
-/** The request of an event. events/restricted.ts explains `restriction`. The last three have no client. */
+/**
+ * The request of an event. events/restricted.ts explains `restriction`. The last three have no
+ * client.
+ */
 export type TurnRequest =
   | (ClientRequest & { readonly restriction?: 'no-side-effects' })
   | MergeRequest
@@ -41,19 +45,26 @@ export function isForWatcher(request: TurnRequest): boolean {
   return request.op === 'get' && request.watching === true
 }
 
-/** Whether the request is a deploy, or a dry run of one. A deploy gives the object new code and keeps its state. */
+/**
+ * Whether the request is a deploy, or a dry run of one. A deploy gives the object new code and
+ * keeps its state.
+ */
 export function deploys(request: TurnRequest): boolean {
   return request.op === 'put' && (request.over === 'deploy' || isDryRun(request))
 }
 
-/** Whether the request is a dry run of a deploy. Its event must have no lasting effect. `over` is the mode of a put (`PutMode`). */
+/**
+ * Whether the request is a dry run of a deploy. Its event must have no lasting effect. `over` is
+ * the mode of a put (`PutMode`).
+ */
 export function isDryRun(request: TurnRequest): boolean {
   return request.op === 'put' && request.over === 'rehearse'
 }
 
 /**
- * Whether the request has the privileges of the object's owning node: the one through which the object was put. In a cluster
- * with a secret (`isClosed`), a deploy has these privileges through any node.
+ * Whether the request has the privileges of the object's owning node: the one through which the
+ * object was put. In a cluster with a secret (`isClosed`), a deploy has these privileges through
+ * any node.
  */
 export function actsAsOwner(
   { request, caller, options }: RequestAtNode,

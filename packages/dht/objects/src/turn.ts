@@ -1,6 +1,7 @@
-// A turn is one execution of an event, such as a get, a put or a timer's tick, at the node that runs the object's handlers (its
-// coordinator). It reads the object from a quorum, runs the handlers, and commits their changes. This file has the state of a turn, and
-// what is derived from it; objects.ts advances it. A turn's phase says what it is waiting for.
+// A turn is one execution of an event, such as a get, a put or a timer's tick, at the node that
+// runs the object's handlers (its coordinator). It reads the object from a quorum, runs the
+// handlers, and commits their changes. This file has the state of a turn, and what is derived from
+// it; objects.ts advances it. A turn's phase says what it is waiting for.
 
 import {
   activeSiblings,
@@ -54,7 +55,10 @@ type TurnPhase =
   | 'deciding'
   /** The turn waits for the network, which the handler has called. */
   | 'calling'
-  /** The turn's reads of other instances have ended, and it waits to get its own instance's lock back (reads.ts). */
+  /**
+   * The turn's reads of other instances have ended, and it waits to get its own instance's lock
+   * back (reads.ts).
+   */
   | 'returning'
   /** The turn waits for the origin's permission to write or to call. */
   | 'permitting'
@@ -90,14 +94,26 @@ export interface Turn {
   /** Who is charged for the storage that the event adds, if it is a visitor's call. */
   readonly visitor?: string | undefined
   readonly startedAt: Millis
-  /** When its request reached this node. It may have waited since, for a lock or for an earlier attempt. */
+  /**
+   * When its request reached this node. It may have waited since, for a lock or for an earlier
+   * attempt.
+   */
   readonly receivedAt: Millis
   readonly options: EventFacts['options']
-  /** The latest version of the key's class. It is looked up once, so that all steps see the same version. */
+  /**
+   * The latest version of the key's class. It is looked up once, so that all steps see the same
+   * version.
+   */
   readonly target: EventFacts['target']
-  /** Whether the request calls a method that is known to change instances (budgets/writing-methods.ts). */
+  /**
+   * Whether the request calls a method that is known to change instances
+   * (budgets/writing-methods.ts).
+   */
   readonly isWritingCall: boolean
-  /** Present if the caller's node is neither a replica of the object, nor named by this node's operator. */
+  /**
+   * Present if the caller's node is neither a replica of the object, nor named by this node's
+   * operator.
+   */
   stranger?: EventFacts['stranger']
   guard?: EventFacts['guard']
   /** The object's number of changes when this turn began to read. */
@@ -113,7 +129,10 @@ export interface Turn {
   list?: readonly NodeId[] | undefined
   /** The turn that has to decide before this one. If that one fails, so does this one. */
   predecessor?: Turn | undefined
-  /** The turns whose `predecessor` this is. They have read the object, and queue for its lock after this turn has. Undefined from then on. */
+  /**
+   * The turns whose `predecessor` this is. They have read the object, and queue for its lock after
+   * this turn has. Undefined from then on.
+   */
   successors?: Turn[] | undefined
   /** The turn has ended with a failure other than its handler's. */
   hasFailed?: boolean | undefined
@@ -125,18 +144,26 @@ export interface Turn {
   /** The turn shares no commit. */
   isAlone?: boolean
   readonly outcomes: Outcome[]
-  /** Measured microseconds of the invocation so far. A handler that waits for the network runs in several parts. */
+  /**
+   * Measured microseconds of the invocation so far. A handler that waits for the network runs in
+   * several parts.
+   */
   measured: number
   /** The handlers of a put or a delete that have run, until it is known who pays for them. */
   unpaid: readonly Charge[] | undefined
   /** The latest invocation, and what the budgets know of it. */
   invocation?: Invocation | undefined
   trigger?: Trigger | undefined
-  /** Whether the request's origin has granted permission. From then on it asks no other coordinator. */
+  /**
+   * Whether the request's origin has granted permission. From then on it asks no other coordinator.
+   */
   permitted?: boolean | undefined
   /** How often the process had been paused when permission to write came. */
   pauses?: number | undefined
-  /** Nodes that handlers of this turn gave copies to. They receive the object as it is after the event. */
+  /**
+   * Nodes that handlers of this turn gave copies to. They receive the object as it is after the
+   * event.
+   */
   copies?: readonly NodeId[]
   /** What happens to the extra copies after the commit. */
   afterwards?: Pick<CommitStep, 'selects' | 'ticked' | 'chosen' | 'violation'> | undefined
@@ -198,16 +225,23 @@ export function factsOf(
   return { ...facts, local: localFor(facts, local), ticks: unpackTicks(incarnations, local) }
 }
 
-/** Who pays for a handler: the object, and its owning node. For code that comes with the request, the caller's node pays instead. */
+/**
+ * Who pays for a handler: the object, and its owning node. For code that comes with the request,
+ * the caller's node pays instead.
+ */
 export function spenderOf(facts: EventFacts, invocation: Invocation): Spender {
   const { live, caller, request } = facts
-  // A topic belongs to nobody. Each node has budgets of its own there, apart from those of its objects, so that it can use up no other node's.
+  // A topic belongs to nobody. Each node has budgets of its own there, apart from those of its
+  // objects, so that it can use up no other node's.
   if (isBucket(request.key) && !isBackground(request))
     return { key: `${request.key} for ${caller.id}`, owner: `topics for ${caller.id}` }
   return { key: request.key, owner: ownerOf(bringsCode(invocation) ? [] : live) ?? caller.id }
 }
 
-/** The node through which the code of the latest version was put. Undefined if that version has no code. */
+/**
+ * The node through which the code of the latest version was put. Undefined if that version has no
+ * code.
+ */
 export function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
   const latest = versions.at(-1)
   return latest?.code === undefined || latest.kind === 'tombstone' ? undefined : latest.owner
@@ -222,12 +256,16 @@ export function triggerOf(facts: EventFacts, source: string | undefined): Trigge
     isGet: isGetOrCall(request) && !isWritingCall,
     isTrusted: isTrustedCode,
     isOwnerWrite: isOwnerWrite(facts),
-    // Messages to trusted code are not throttled as background events, because they have to keep up with the calls that cause them.
+    // Messages to trusted code are not throttled as background events, because they have to keep up
+    // with the calls that cause them.
     isBackground: isBackground(request) || (isMail && !isTrustedCode)
   }
 }
 
-/** Whether the owning node itself, and not another object, puts or deletes the object, or the holder of its key deploys. */
+/**
+ * Whether the owning node itself, and not another object, puts or deletes the object, or the holder
+ * of its key deploys.
+ */
 function isOwnerWrite(facts: EventFacts): boolean {
   const { live, caller, request } = facts
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false
@@ -289,8 +327,10 @@ export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 const SCOPE_OF_CALLS: ReadScope = { everyone: false, maybeNew: false, narrow: true }
 
 /**
- * How many replicas the request has to read. `narrow`: only R homes, as long as they agree. `maybeNew`: fallbacks alone may decide that there is no object.
- * `shared`: a read that has just begun for another watcher will do. `mayDecline`: this node may leave the request to the coordinator.
+ * How many replicas the request has to read. `narrow`: only R homes, as long as they agree.
+ * `maybeNew`: fallbacks alone may decide that there is no object. `shared`: a read that has just
+ * begun for another watcher will do. `mayDecline`: this node may leave the request to the
+ * coordinator.
  */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   if (request.op === 'call' && !everyone && !isForWatcher(request)) return SCOPE_OF_CALLS
@@ -321,8 +361,9 @@ function scopeOfPut(request: PutRequest, everyone: boolean): ReadScope {
 /**
  * The usage reported to clients: the sums over all invocations, and the highest memory.
  *
- * Steps are rounded up to a power of two, at least MIN_REPORTED_STEPS. The exact number depends on the compared data, so it would be a side
- * channel that tells a client how much of a guessed secret is right.
+ * Steps are rounded up to a power of two, at least MIN_REPORTED_STEPS. The exact number depends on
+ * the compared data, so it would be a side channel that tells a client how much of a guessed secret
+ * is right.
  */
 function reportedUsage(outcomes: readonly Outcome[]): Usage {
   const usage =

@@ -1,4 +1,5 @@
-// One bucket and its penalty, the tally and the table of them: what they say at times of a clock that the test holds.
+// One bucket and its penalty, the tally and the table of them: what they say at times of a clock
+// that the test holds.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/model'

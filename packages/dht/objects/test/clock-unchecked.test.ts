@@ -1,4 +1,5 @@
-// A node that has just started, and has asked a peer for the time, reads all replicas before an event relies on its clock.
+// A node that has just started, and has asked a peer for the time, reads all replicas before an
+// event relies on its clock.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue, type ObjectRecord, orderedKey } from '@halley/model'

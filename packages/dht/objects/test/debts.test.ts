@@ -1,4 +1,5 @@
-// What is owed outlives the core, what an owner may do although a budget is used up, and what is refused without a look.
+// What is owed outlives the core, what an owner may do although a budget is used up, and what is
+// refused without a look.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Caller, encodeValue } from '@halley/model'

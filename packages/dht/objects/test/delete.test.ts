@@ -1,4 +1,5 @@
-// What a delete does, by what it meets: each version that it is about may veto, then one tombstone supersedes them.
+// What a delete does, by what it meets: each version that it is about may veto, then one tombstone
+// supersedes them.
 import { describe, it } from 'node:test'
 import { rows } from './rows.ts'
 import { scenario } from './scenario.ts'

@@ -261,7 +261,10 @@ describe('get: where there are too many versions', () => {
 })
 
 describe('get: the replies of many versions', () => {
-  /** A get of 40 versions, each of which has answered with this many bytes. The first `rivals` of them are outranked. */
+  /**
+   * A get of 40 versions, each of which has answered with this many bytes. The first `rivals` of
+   * them are outranked.
+   */
   function step(replyBytes: number, rivals = 0) {
     const object = record(
       `{a40} ${Array.from({ length: 40 }, (_, at) => `a${at + 1}=v${at}!get`).join(' ')}`

@@ -1,4 +1,5 @@
-// The life of an object, from its creation to its end: what this replica keeps for one life, the next does not see.
+// The life of an object, from its creation to its end: what this replica keeps for one life, the
+// next does not see.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -166,7 +167,10 @@ describe('what this replica keeps while two lives stand side by side', () => {
     usage: NO_USAGE
   } as const
 
-  /** A get by which the version of life 1 changes itself and what is kept; then what the next get is shown of that. */
+  /**
+   * A get by which the version of life 1 changes itself and what is kept; then what the next get is
+   * shown of that.
+   */
   function nextSees(object: ObjectRecord): unknown {
     const effects: ObjectsEffect[] = []
     const emit = (effect: ObjectsEffect): void => void effects.push(effect)

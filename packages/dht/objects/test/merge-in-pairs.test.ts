@@ -7,7 +7,10 @@ import type { EventFacts, Step } from '../src/step.ts'
 
 const DONE = { do: 'fail' } as Step
 
-/** Each version has a letter as its `born`, and capitals are outranked rivals. @returns the groups that onMerge has got */
+/**
+ * Each version has a letter as its `born`, and capitals are outranked rivals.
+ * @returns the groups that onMerge has got
+ */
 function runsOf(
   letters: string,
   failureOf: (names: string) => Failure['code'] | undefined

@@ -1,4 +1,5 @@
-// onMerge, by what meets: versions of one code become one before the get or the update that met them continues.
+// onMerge, by what meets: versions of one code become one before the get or the update that met
+// them continues.
 import { describe, it } from 'node:test'
 import { rows } from './rows.ts'
 import { scenario } from './scenario.ts'

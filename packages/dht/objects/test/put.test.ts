@@ -1,4 +1,5 @@
-// What a put does, by what it meets: nothing, what is no longer there, a passive object, an active one.
+// What a put does, by what it meets: nothing, what is no longer there, a passive object, an active
+// one.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue, HANDLER_CHARACTERS, HANDLERS } from '@halley/model'

@@ -1,5 +1,6 @@
-// What one event does to an object, as a table. Each row: the request, the object that the quorum knows, the handlers'
-// answers in the order in which they are asked, and the one commit or response that follows.
+// What one event does to an object, as a table. Each row: the request, the object that the quorum
+// knows, the handlers' answers in the order in which they are asked, and the one commit or response
+// that follows.
 import { it } from 'node:test'
 import { scenario } from './scenario.ts'
 

@@ -1,4 +1,5 @@
-// Scenarios of the objects core as text: the inputs (after `>`) and below each the exact effects, compared as a whole.
+// Scenarios of the objects core as text: the inputs (after `>`) and below each the exact effects,
+// compared as a whole.
 //
 //   > arrive 1 put y over a1            a client puts y, with a context that covers a1
 //     read 1
@@ -11,12 +12,14 @@
 //   > committed 1 {a2} a2=y as a2
 //     respond 1 ok {a2} wrote a2
 //
-// A handler that waits: `finished 1 calls lookup get@B,C get:l put:l=x signed` asks for these operations, in this order (calls #1,
-// #2, …; of the key k unless one is named), and `signed` is the code that may address others. `called 1 #2 x` and `called 1 #2
-// fails CODE` are their answers, `at 2100` and `tick` let time pass, `resumed` says that the process was paused.
+// A handler that waits: `finished 1 calls lookup get@B,C get:l put:l=x signed` asks for these
+// operations, in this order (calls #1, #2, …; of the key k unless one is named), and `signed` is
+// the code that may address others. `called 1 #2 x` and `called 1 #2 fails CODE` are their answers,
+// `at 2100` and `tick` let time pass, `resumed` says that the process was paused.
 //
-// A life's name follows a #: `x#7` is of the life 7, `x` of the life 0, `x#new` of one that this scenario begins. So does
-// that of the life under which a replica's own state is kept: `local=1#7`, `local=1`.
+// A life's name follows a #: `x#7` is of the life 7, `x` of the life 0, `x#new` of one that this
+// scenario begins. So does that of the life under which a replica's own state is kept: `local=1#7`,
+// `local=1`.
 import assert from 'node:assert/strict'
 import {
   type Caller,
@@ -176,8 +179,9 @@ function requestOf(text: string): TurnRequest {
   return { ...asked, conditions: { match: wanted === 'there' ? '*' : [vector(wanted)] } }
 }
 
-// `put x!update@500/5.3.3 over a1 b1`, `put x over nothing`, `put x update`, `put x direct`, `get payload`, `get alone`, `get watching`, `get watching direct`,
-// `get direct`, `delete over a1`, `merge`, `inspect`; every key is k unless `… of l`
+// `put x!update@500/5.3.3 over a1 b1`, `put x over nothing`, `put x update`, `put x direct`,
+// `get payload`, `get alone`, `get watching`, `get watching direct`, `get direct`,
+// `delete over a1`, `merge`, `inspect`; every key is k unless `… of l`
 function plainRequestOf(text: string): TurnRequest {
   const [, head = '', over, key = 'k'] =
     /^(.*?)(?: over ([a-f0-9 ]+?|nothing))?(?: of (\S+))?$/.exec(text) ?? []

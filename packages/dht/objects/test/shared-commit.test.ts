@@ -2,7 +2,10 @@
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 
-/** The first of three gets has committed. The second has changed the object in memory, and the third runs on that. */
+/**
+ * The first of three gets has committed. The second has changed the object in memory, and the third
+ * runs on that.
+ */
 const GATHERING = `
   > arrive 1 get
     read 1

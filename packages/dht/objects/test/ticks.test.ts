@@ -1,4 +1,5 @@
-// Ticks: what an object does when a timer of it is due, and what becomes of the timer. Rounds through the core, one tick each.
+// Ticks: what an object does when a timer of it is due, and what becomes of the timer. Rounds
+// through the core, one tick each.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

@@ -1,4 +1,5 @@
-// Turns that may not continue, as traces: the client has seen more than anybody in reach, or waits no more.
+// Turns that may not continue, as traces: the client has seen more than anybody in reach, or waits
+// no more.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

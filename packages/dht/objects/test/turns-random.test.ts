@@ -1,5 +1,5 @@
-// The objects core under random orders of arrivals and answers, good ones and bad: each turn is answered exactly once,
-// one turn of an object decides at a time, and nothing is left behind.
+// The objects core under random orders of arrivals and answers, good ones and bad: each turn is
+// answered exactly once, one turn of an object decides at a time, and nothing is left behind.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { applyEdits, encodeValue, NO_USAGE, type ObjectRecord } from '@halley/model'

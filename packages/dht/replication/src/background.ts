@@ -1,5 +1,6 @@
-// Builds and connects the background work of replication: serving other nodes, hinted handoff, anti-entropy (exchanges between replicas),
-// dropping copies that are no longer needed (leftovers), and the timers and merges of objects. Each part is explained in its own file.
+// Builds and connects the background work of replication: serving other nodes, hinted handoff,
+// anti-entropy (exchanges between replicas), dropping copies that are no longer needed (leftovers),
+// and the timers and merges of objects. Each part is explained in its own file.
 //
 //   stored ──► trees ──► exchanges ──compare, list──► another home
 //                │           └──transfer──► the copies here and there
@@ -7,14 +8,20 @@
 //
 //   stored ──► calendar ──► sweep ──agreement──► all homes ──► the copies shrink, or are purged
 //
-// A home is one of the N nodes that should hold a key. The trees are hash trees over the stored copies. A home vouches for a copy by
-// confirming that it has all its versions. Everything except the timers yields to client requests (throttle.ts).
+// A home is one of the N nodes that should hold a key. The trees are hash trees over the stored
+// copies. A home vouches for a copy by confirming that it has all its versions. Everything except
+// the timers yields to client requests (throttle.ts).
 //
-//   absence, quarantine   detect that this node was away for longer than the grace time, and then check each copy with its homes before use
-//   contacts              when this node was out of touch with each other home, which may then have missed a write instead of deleting it
-//   outages               remembers homes that went down together, so that their keys are not reported as "not found"
-//   roles, senders        what a peer may list and read here, and whose records are merged without the object's handlers
-//   failureDetector       on an open network: pings the neighbours that may leave, so that their copies are restored within seconds
+//   absence, quarantine   detect that this node was away for longer than the grace time, and then
+//                         check each copy with its homes before use
+//   contacts              when this node was out of touch with each other home, which may then have
+//                         missed a write instead of deleting it
+//   outages               remembers homes that went down together, so that their keys are not
+//                         reported as "not found"
+//   roles, senders        what a peer may list and read here, and whose records are merged without
+//                         the object's handlers
+//   failureDetector       on an open network: pings the neighbours that may leave, so that their
+//                         copies are restored within seconds
 //   recordCheck           reads each stored copy periodically, to find disk corruption
 import {
   clientTimeOf,
@@ -71,7 +78,10 @@ import { Window } from './window.ts'
 
 /** Inputs that concern only the background work. */
 export type BackgroundInput =
-  /** With XOR placement: the known nodes near this one, including itself. They determine which keys this node is a home of. */
+  /**
+   * With XOR placement: the known nodes near this one, including itself. They determine which keys
+   * this node is a home of.
+   */
   | {
       readonly type: 'placement.neighbours'
       readonly neighbours: readonly Neighbour[]
@@ -85,9 +95,14 @@ export type BackgroundInput =
     }
   /** A page of the index: answers the effect `storage.list`. */
   | { readonly type: 'storage.listed'; readonly id: number; readonly page: Page<IndexEntry> }
-  /** An operator wants a key repaired, or everything. Answered by the effect `operator.repaired`. */
+  /**
+   * An operator wants a key repaired, or everything. Answered by the effect `operator.repaired`.
+   */
   | { readonly type: 'operator.repair'; readonly id: number; readonly key?: Key }
-  /** Are copies missing? Answered by the effect `operator.counted`. `before`: what the last count found. */
+  /**
+   * Are copies missing? Answered by the effect `operator.counted`. `before`: what the last count
+   * found.
+   */
   | {
       readonly type: 'operator.count'
       readonly id: number
@@ -146,7 +161,10 @@ export class Background {
   /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
   #isVacating = false
   #requestAt = Number.NEGATIVE_INFINITY
-  /** The last uptime record that `Absence` has made: when this node has run, and heard from others. A start learns from it how long it was away. */
+  /**
+   * The last uptime record that `Absence` has made: when this node has run, and heard from others.
+   * A start learns from it how long it was away.
+   */
   #uptime: UptimeRecord | undefined
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
@@ -185,7 +203,8 @@ export class Background {
     this.outages = new Outages({
       ...parts,
       stored: init.uptime?.outages,
-      // A node that is leaving compares with nobody, so it cannot tell that the others have caught up.
+      // A node that is leaving compares with nobody, so it cannot tell that the others have caught
+      // up.
       isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
       left: (node) => this.#contacts.left(node),
       changed: () => this.#remember(this.#uptime)
@@ -289,8 +308,9 @@ export class Background {
     const vouching = new Vouching({
       ...parts,
       mayHaveMissed,
-      // An old copy may belong to an object whose tombstone is purged, so the homes are asked before they get it. That is needless if a
-      // tombstone would still exist, and proves nothing if no other node ever had the version.
+      // An old copy may belong to an object whose tombstone is purged, so the homes are asked
+      // before they get it. That is needless if a tombstone would still exist, and proves nothing
+      // if no other node ever had the version.
       isOld: (record) =>
         this.#isOld(record) &&
         !this.#absence.wasHomeOfAllLately(init.wall()) &&
@@ -370,7 +390,10 @@ export class Background {
     return this.#isStandingIn
   }
 
-  /** The node that keeps an additional copy of the key, because all its `n` homes run on one machine. */
+  /**
+   * The node that keeps an additional copy of the key, because all its `n` homes run on one
+   * machine.
+   */
   outsiderOf(n: number, key: Key): NodeId | undefined {
     return this.#ranges?.outsiderOf?.(n, key)
   }
@@ -401,13 +424,19 @@ export class Background {
     return this.outages.receive(from, message) || this.#serving.receive(from, message)
   }
 
-  /** The disk read a copy. After a long absence, the other homes are asked about it before the replica gets it. */
+  /**
+   * The disk read a copy. After a long absence, the other homes are asked about it before the
+   * replica gets it.
+   */
   loaded(key: Key, copy: Copy, now: Millis): void {
     this.#noteLoad(key, copy, now)
     this.#quarantine.loaded(key, copy)
   }
 
-  /** The disk has read a copy synchronously. Returns whether it may be used without asking the other homes about it. */
+  /**
+   * The disk has read a copy synchronously. Returns whether it may be used without asking the other
+   * homes about it.
+   */
   trusts(key: Key, copy: Copy, now: Millis): boolean {
     this.#noteLoad(key, copy, now)
     return !this.#quarantine.doubts(key, copy.record)
@@ -418,7 +447,10 @@ export class Background {
     this.stuck.onCopy(key, record)
   }
 
-  /** Whether an incoming record may have been in transit for so long that the object was deleted and its tombstone purged meanwhile. */
+  /**
+   * Whether an incoming record may have been in transit for so long that the object was deleted and
+   * its tombstone purged meanwhile.
+   */
   mayBeForgotten(record: ObjectRecord): boolean {
     return this.#absence.isCatchingUp(this.#init.now()) && this.#isOld(record)
   }
@@ -441,7 +473,10 @@ export class Background {
     this.#exchanges.up(node)
   }
 
-  /** This node leaves, and hands everything over to its homes. Returns how many copies are left here, or may still come. */
+  /**
+   * This node leaves, and hands everything over to its homes. Returns how many copies are left
+   * here, or may still come.
+   */
   vacate(): number {
     const { trees, replica, isVisitor, inFlight, throttle } = this.#init
     this.#isVacating = true
@@ -449,7 +484,8 @@ export class Background {
     this.#leftovers.sweepNow()
     // Until the index has been read, the number of copies is unknown, so the result must not be 0.
     const uncounted = trees.ready ? 0 : 1
-    // In the overlay, a home that is down may be gone for good. Its copies go to the next nodes instead.
+    // In the overlay, a home that is down may be gone for good. Its copies go to the next nodes
+    // instead.
     const hints = isVisitor() ? 0 : this.handoff.hints.size
     return (
       this.#leftovers.count + uncounted + hints + replica.writing + inFlight() + throttle.running
@@ -515,7 +551,10 @@ export class Background {
     emit({ type: 'operator.repaired', id, report: { exchanges: this.#exchanges.compareAll() } })
   }
 
-  /** Stores the uptime record, together with what `outages`, `tenures`, `contacts` and `clock` need after a restart. */
+  /**
+   * Stores the uptime record, together with what `outages`, `tenures`, `contacts` and `clock` need
+   * after a restart.
+   */
   #remember(uptime: UptimeRecord | undefined): void {
     if (uptime === undefined) return
     this.#uptime = uptime
@@ -536,7 +575,10 @@ export class Background {
     return isOld(record, this.#init.options.graceMs, this.#init.wall())
   }
 
-  /** Whether this node may have acknowledged one of the versions while it was alone. If no home knows such a version, that does not prove a deletion. */
+  /**
+   * Whether this node may have acknowledged one of the versions while it was alone. If no home
+   * knows such a version, that does not prove a deletion.
+   */
   #mayBeOnlyCopy(record: ObjectRecord): boolean {
     const { options, replica } = this.#init
     if ((ownQuorum(record) ?? options.quorum).w > 1) return false

@@ -1,4 +1,5 @@
-// The counters that replication reports as metrics. Each has a help text that says what it counts, and what to do if it grows.
+// The counters that replication reports as metrics. Each has a help text that says what it counts,
+// and what to do if it grows.
 import { type Counts, NO_ROOM_COUNTS } from '@halley/model'
 
 export const REPLICATION_COUNTS = {

@@ -1,6 +1,7 @@
-// The effects of the replication core: what it asks others to do, since it does no I/O itself. Those with a dot in their names are for the
-// outside world. The others are for another core. Most are answered by an input of Replication, which the comment names. A key's homes are
-// its N replicas.
+// The effects of the replication core: what it asks others to do, since it does no I/O itself.
+// Those with a dot in their names are for the outside world. The others are for another core. Most
+// are answered by an input of Replication, which the comment names. A key's homes are its N
+// replicas.
 import type {
   Arrivals,
   Bits64,
@@ -31,7 +32,10 @@ export type ReplicationEffect =
   | { readonly type: 'locate'; readonly key: Key; readonly isFull?: true }
 
   // ── for the disk ──
-  /** Answered by `loaded` or `unloaded`. With `fresh`, the disk itself is read and no cache, so that damage is found. */
+  /**
+   * Answered by `loaded` or `unloaded`. With `fresh`, the disk itself is read and no cache, so that
+   * damage is found.
+   */
   | { readonly type: 'storage.load'; readonly key: Key; readonly fresh?: true }
   /** Answered by `written` or `unwritten`. */
   | { readonly type: 'storage.store'; readonly id: number; readonly store: Store }
@@ -49,7 +53,10 @@ export type ReplicationEffect =
       readonly key: Key
       readonly source: string
       readonly entry: SignedEntry
-      /** Whose share of the sandbox it takes: a node, or the address of a client. Undefined for this node's own work. */
+      /**
+       * Whose share of the sandbox it takes: a node, or the address of a client. Undefined for this
+       * node's own work.
+       */
       readonly from: string | undefined
     }
 
@@ -68,7 +75,9 @@ export type ReplicationEffect =
     }
   | { readonly type: 'operator.counted'; readonly id: number; readonly count: CopyCount }
   | { readonly type: 'operator.collected'; readonly id: number; readonly page: Collected }
-  /** An assertion has failed, which is always a bug. No input from a client or a peer may cause it. */
+  /**
+   * An assertion has failed, which is always a bug. No input from a client or a peer may cause it.
+   */
   | { readonly type: 'invariant.broken'; readonly message: string }
 
   // ── for watchers of this node ──
@@ -78,7 +87,9 @@ export type ReplicationEffect =
   // ── for membership ──
   /** The node did not answer in time. */
   | { readonly type: 'silent'; readonly peer: NodeId }
-  /** An operation had to do without the node, which is down. Membership probes whether it is back. */
+  /**
+   * An operation had to do without the node, which is down. Membership probes whether it is back.
+   */
   | { readonly type: 'missed'; readonly peer: NodeId }
 
   // ── for the objects core; `turn` numbers the event that asked for the read or write ──
@@ -95,14 +106,19 @@ export type ReplicationEffect =
       readonly record: ObjectRecord
       readonly dots: readonly Dot[]
     }
-  /** A write failed. `mayBeVisible`: other nodes may have stored it, although this one refused it. */
+  /**
+   * A write failed. `mayBeVisible`: other nodes may have stored it, although this one refused it.
+   */
   | {
       readonly type: 'uncommitted'
       readonly turn: number
       readonly failure: Failure
       readonly mayBeVisible?: true
     }
-  /** The object's onMerge should run on the concurrent versions in this node's copy. Answered by `merged`. */
+  /**
+   * The object's onMerge should run on the concurrent versions in this node's copy. Answered by
+   * `merged`.
+   */
   | { readonly type: 'merge'; readonly key: Key }
   /** A timer of the object is due. Answered by `Timers.ran`. */
   | { readonly type: 'timer'; readonly key: Key; readonly on: Timer['on'] }
@@ -110,8 +126,9 @@ export type ReplicationEffect =
   | { readonly type: 'stuck'; readonly key: Key; readonly stuck: Stuck }
 
 /**
- * A query of the disk's index: the keys in `regions` that come after the key `after`, ordered by position. A key's position is its hash,
- * and a region is all positions with a given prefix (model/positions.ts).
+ * A query of the disk's index: the keys in `regions` that come after the key `after`, ordered by
+ * position. A key's position is its hash, and a region is all positions with a given prefix
+ * (model/positions.ts).
  */
 export interface Listing {
   /** Only objects with this N. */
@@ -128,7 +145,9 @@ export interface ListedKey {
   readonly digest: Bits64
   /** Only this node's own disk lists it. */
   readonly position?: Bits64
-  /** The bytes that the copy takes, in any number of parts. The previous release may not list them. */
+  /**
+   * The bytes that the copy takes, in any number of parts. The previous release may not list them.
+   */
   readonly held?: readonly { readonly bytes: number }[] | undefined
 }
 
@@ -148,7 +167,10 @@ export interface UptimeRecord {
   /** When the node last heard from another one. Absent if it never has. */
   readonly heardAt?: Millis | undefined
   readonly doubt?: LongAbsence | undefined
-  /** When the node last held only copies that it was a home of, or stood in for, while it heard from other nodes. */
+  /**
+   * When the node last held only copies that it was a home of, or stood in for, while it heard from
+   * other nodes.
+   */
   readonly homeOfAllAt?: Millis | undefined
   /** The latest period in which the node's writes may have reached no other node. */
   readonly alone?: { readonly from: Millis; readonly until: Millis } | undefined
@@ -162,7 +184,10 @@ export interface UptimeRecord {
   readonly clock?: StoredClock | undefined
 }
 
-/** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */
+/**
+ * A node was away for longer than the grace time, and has not yet compared all its copies with the
+ * other homes.
+ */
 export interface LongAbsence {
   /** When the absence began. */
   readonly since: Millis

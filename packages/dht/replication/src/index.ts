@@ -1,4 +1,5 @@
-// @halley/replication: the core for quorum reads and writes, hinted handoff and anti-entropy. Start reading at replication.ts.
+// @halley/replication: the core for quorum reads and writes, hinted handoff and anti-entropy. Start
+//   reading at replication.ts.
 export type { BackgroundInput, ComparisonState } from './background.ts'
 export type { Check } from './coordinate/short-reads.ts'
 export { REPLICATION_COUNTS, type ReplicationCount } from './counts.ts'

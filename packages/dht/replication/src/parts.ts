@@ -1,4 +1,5 @@
-// What the parts of the replication core share. replication.ts builds `Parts`, and background.ts extends them to `BackgroundParts`.
+// What the parts of the replication core share. replication.ts builds `Parts`, and background.ts
+// extends them to `BackgroundParts`.
 import type { Message, Millis, NodeId, ObjectRecord, Prng, Tenures } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationEffect } from './effects.ts'
@@ -24,7 +25,10 @@ export interface Parts {
   readonly tenures: Tenures
   readonly owned: OwnedRecords
   readonly rpcs: Rpcs
-  /** Reads and sends copies as background work. The parts that serve requests get one that has a request's priority and timeout. */
+  /**
+   * Reads and sends copies as background work. The parts that serve requests get one that has a
+   * request's priority and timeout.
+   */
   readonly remote: RemoteCopies
   /** The deadline for a background RPC that is sent now. */
   readonly rpcDeadline: () => Millis
@@ -52,6 +56,9 @@ export interface BackgroundParts extends Parts {
   readonly prng: Prng
   /** Whether this node is a visiting node of the overlay. It holds copies only if it is leaving. */
   readonly isVisitor: () => boolean
-  /** Whether this node is leaving, or is a visiting node: it still serves reads, but accepts no copies. */
+  /**
+   * Whether this node is leaving, or is a visiting node: it still serves reads, but accepts no
+   * copies.
+   */
   readonly isClosed: () => boolean
 }

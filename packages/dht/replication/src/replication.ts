@@ -1,4 +1,5 @@
-// The replication core: routes each input to the part that handles it. The parts request everything external through effects (effects.ts).
+// The replication core: routes each input to the part that handles it. The parts request everything
+// external through effects (effects.ts).
 //
 //   the objects core ──► reads ──► a quorum of replicas ──► the merged record
 //                   └──► writes ──► this node's copy and the other replicas, at the same time
@@ -9,14 +10,16 @@
 //   replica/      this node's copies
 //   hints/        hinted handoff: copies kept for homes that were down
 //   repair/       anti-entropy, scrubbing, and dropping copies that belong elsewhere
-//   ending/       the end of a record's life: expired values shrink to tombstones, and tombstones are purged
+//   ending/       the end of a record's life: expired values shrink to tombstones, and tombstones
+//                 are purged
 //   duties/       background events of objects: timers and merges, and noticing when they are stuck
 //   leases/       extra copies besides those at the homes
 //   owned/        keys whose entries are signed
 //   watch/        notifications of changes
 //
-// Terms. A key's homes are the N nodes that should hold it (preference-lists.ts). A copy is one node's record of a key. A turn is the
-// execution of one event in the objects core; its number matches a read or write to the effect that answers it.
+// Terms. A key's homes are the N nodes that should hold it (preference-lists.ts). A copy is one
+// node's record of a key. A turn is the execution of one event in the objects core; its number
+// matches a read or write to the effect that answers it.
 import {
   type Actor,
   type Commit,
@@ -65,7 +68,9 @@ import { WatchedKeys } from './watch/watched-keys.ts'
 
 export interface ReplicationInit {
   readonly self: NodeId
-  /** The actor that issues this node's dots. Each start has its own (see model/record/version.ts). */
+  /**
+   * The actor that issues this node's dots. Each start has its own (see model/record/version.ts).
+   */
   readonly actor: Actor
   /** The highest epoch that the disk knows of (see model/record/version.ts). */
   readonly epoch: number
@@ -80,7 +85,10 @@ export interface ReplicationInit {
   readonly wall: () => Millis
   /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis
-  /** A time that has passed by the clocks of its peers too. Undefined if it knows none. Default: the wall clock. */
+  /**
+   * A time that has passed by the clocks of its peers too. Undefined if it knows none. Default: the
+   * wall clock.
+   */
   readonly confirmedTime?: () => Millis | undefined
   /** By how much that time has jumped forwards since the start. Default: 0. */
   readonly leaptMs?: () => Millis
@@ -89,7 +97,10 @@ export interface ReplicationInit {
   readonly isStalled?: Parts['isStalled']
   /** Default: unknown. */
   readonly levelOf?: Parts['levelOf']
-  /** Reads a copy like `storage.load`, but synchronously. Undefined if the disk cannot do that now. `isBulk`: the copy need not be cached. */
+  /**
+   * Reads a copy like `storage.load`, but synchronously. Undefined if the disk cannot do that now.
+   * `isBulk`: the copy need not be cached.
+   */
   readonly loadAtOnce?: ((key: Key, isBulk?: boolean) => Copy | undefined) | undefined
   readonly standings?: Standings | undefined
   /** The instance that `standings` uses, if any. */
@@ -99,12 +110,17 @@ export interface ReplicationInit {
   readonly emit: (effect: ReplicationEffect) => void
 }
 
-/** Background RPCs wait in a queue at the replica, so their timeout is this many times that of a request. */
+/**
+ * Background RPCs wait in a queue at the replica, so their timeout is this many times that of a
+ * request.
+ */
 const BACKGROUND_TIMEOUT_FACTOR = 5
 
 export class Replication {
   readonly counts = new Counts(REPLICATION_COUNTS)
-  /** The parts of this core that the request path (packages/dht/request-path/src/request) also uses. */
+  /**
+   * The parts of this core that the request path (packages/dht/request-path/src/request) also uses.
+   */
   readonly shared: Pick<Parts, 'rpcs' | 'replica' | 'preferences' | 'isDown' | 'waitMs'>
   readonly #options: ReplicationOptions
   readonly #emit: (effect: ReplicationEffect) => void
@@ -119,7 +135,10 @@ export class Replication {
   readonly #background: Background
   readonly #subscribers: Subscribers
   readonly #watchedKeys: WatchedKeys
-  /** The time of the current input. The parts read it through `now()`, so methods that hand out a part, such as `background`, take the time too. */
+  /**
+   * The time of the current input. The parts read it through `now()`, so methods that hand out a
+   * part, such as `background`, take the time too.
+   */
   #now: Millis = 0
   #waitMs: Millis = 0
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
@@ -133,13 +152,15 @@ export class Replication {
     const { counts } = this
     const now = (): Millis => this.#now
     const send = (to: NodeId, message: Message): void => emit({ type: 'message.send', to, message })
-    // Asking about a node that is down has a side effect: membership is told that the node is needed, and probes whether it is back.
+    // Asking about a node that is down has a side effect: membership is told that the node is
+    // needed, and probes whether it is back.
     const isDown = (node: NodeId): boolean => {
       const isMissing = this.#down.has(node)
       if (isMissing) emit({ type: 'missed', peer: node })
       return isMissing
     }
-    // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would purge them at once. Watched versions expire by it too.
+    // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would
+    // purge them at once. Watched versions expire by it too.
     const agreedTime = (): Millis => wall() + clockAhead()
     const isPurgeable = createIsPurgeable(options.graceMs, agreedTime)
     // The hash trees over this node's durable copies, which anti-entropy compares.
@@ -154,7 +175,8 @@ export class Replication {
       n: options.quorum.n,
       vectors: options,
       trees,
-      // Nothing is purged while a home is down, so its stand-in needs the same tombstones as the other homes.
+      // Nothing is purged while a home is down, so its stand-in needs the same tombstones as the
+      // other homes.
       isPurgeable: (record) => isPurgeable(record) && !this.#background.isStandingIn,
       now: agreedTime,
       vote: (merged, held) =>
@@ -171,7 +193,8 @@ export class Replication {
         if (copy === undefined || isEmptyRecord(copy.record)) return undefined
         return this.#background.trusts(key, copy, now()) ? copy : undefined
       },
-      // Watchers listen only to the homes. A notice makes them read the object, which finds it at the fallbacks.
+      // Watchers listen only to the homes. A notice makes them read the object, which finds it at
+      // the fallbacks.
       missed: changed,
       onSiblings: (key) => this.#background.merges.onSiblings(key),
       indexed: (position, mark) => this.#background.calendar.add(position, mark),
@@ -239,7 +262,8 @@ export class Replication {
       wall: agreedTime,
       isDown: (node) => this.#down.has(node)
     })
-    // The parts for clients' requests. Their RPCs have the short timeout of a request, whereas `parts.remote` has that of background work.
+    // The parts for clients' requests. Their RPCs have the short timeout of a request, whereas
+    // `parts.remote` has that of background work.
     const requestParts = {
       ...parts,
       handoff: this.#background.handoff,
@@ -256,7 +280,8 @@ export class Replication {
         if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
       },
-      // From the background, a read learns whether a key may exist at missing nodes, and which nodes may no longer change it (coordinate/reads.ts).
+      // From the background, a read learns whether a key may exist at missing nodes, and which
+      // nodes may no longer change it (coordinate/reads.ts).
       missingFor: (key) => this.#background.outages.missingFor(key),
       isLate: (node, key, known) => this.#background.senders.isLate(node, key, known),
       around: (key) => this.#background.homeRanges.around(key),
@@ -301,7 +326,8 @@ export class Replication {
    */
   read(turn: number, key: Key, scope: ReadScope, now: Millis, origin?: OriginKnowledge): void {
     this.#now = now
-    // A watcher's read (`shared`) asks no quorum if the homes' notices have brought a current copy, or if another watcher's read has just begun.
+    // A watcher's read (`shared`) asks no quorum if the homes' notices have brought a current copy,
+    // or if another watcher's read has just begun.
     const notified = scope.shared ? this.#watchedKeys.copyOf(key) : undefined
     if (notified !== undefined) return this.#reads.know(turn, key, notified)
     if (scope.shared && this.#sharedReads.joins(turn, key, now)) return
@@ -309,7 +335,10 @@ export class Replication {
     this.#reads.read(turn, key, scope, now + this.#options.requestTimeoutMs, origin)
   }
 
-  /** Begins to read the other homes beside a get that the coordinator answers from its own copy. Returns undefined if too few are up. */
+  /**
+   * Begins to read the other homes beside a get that the coordinator answers from its own copy.
+   * Returns undefined if too few are up.
+   */
   check(key: Key, list: PreferenceList, coordinator: NodeId, now: Millis): Check | undefined {
     this.#now = now
     const { quorum, requestTimeoutMs } = this.#options
@@ -367,13 +396,19 @@ export class Replication {
     this.#watchedKeys.lost(node)
   }
 
-  /** A large message is being transferred to or from the node. The timeouts of its pending RPCs are extended. */
+  /**
+   * A large message is being transferred to or from the node. The timeouts of its pending RPCs are
+   * extended.
+   */
   transferring(node: NodeId, now: Millis): void {
     this.#now = now
     this.shared.rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
   }
 
-  /** The answers of a node are delayed through no fault of its own. Its RPCs are extended, for as long as a request may take. */
+  /**
+   * The answers of a node are delayed through no fault of its own. Its RPCs are extended, for as
+   * long as a request may take.
+   */
   delayed(node: NodeId, now: Millis): void {
     this.#now = now
     this.shared.rpcs.postpone(
@@ -462,7 +497,10 @@ export class Replication {
     return this.#watchedKeys
   }
 
-  /** This node leaves permanently, and hands everything over. Returns how many copies are left here, or may still come. */
+  /**
+   * This node leaves permanently, and hands everything over. Returns how many copies are left here,
+   * or may still come.
+   */
   vacate(now: Millis): number {
     this.#now = now
     return this.#background.vacate() + this.#writes.lateCopies.size
@@ -474,7 +512,10 @@ export class Replication {
     return earliestOf(this.#withDeadlines)
   }
 
-  /** A new measure of this node's load. The time that the node has lost does not count against the peers whose answers it awaits. */
+  /**
+   * A new measure of this node's load. The time that the node has lost does not count against the
+   * peers whose answers it awaits.
+   */
   loadMeasured(waitMs: Millis, lostMs: Millis, now: Millis): void {
     this.#now = now
     this.#waitMs = waitMs
@@ -503,7 +544,10 @@ export class Replication {
 
   // ── for operators ──
 
-  /** What is in progress (`questions` are pending RPCs): for metrics, and for the simulator to see that nothing is left behind. */
+  /**
+   * What is in progress (`questions` are pending RPCs): for metrics, and for the simulator to see
+   * that nothing is left behind.
+   */
   get load(): Record<'reads' | 'writes' | 'questions' | 'hints', number> {
     return {
       reads: this.#reads.size,

@@ -1,6 +1,8 @@
-// Makes background work, such as anti-entropy and hinted handoff, yield to client requests, both at the node that starts it and at the node
-// that serves it. `Throttle` limits the background work that this node starts. `BackgroundQueue` limits the background RPCs of other nodes:
-// a node that runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is busy.
+// Makes background work, such as anti-entropy and hinted handoff, yield to client requests, both at
+// the node that starts it and at the node that serves it. `Throttle` limits the background work
+// that this node starts. `BackgroundQueue` limits the background RPCs of other nodes: a node that
+// runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is
+// busy.
 import {
   type Deadline,
   earliest,
@@ -15,7 +17,10 @@ import {
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationOptions } from './options.ts'
 
-/** A random delay of `ms` on average. The jitter keeps the nodes from all beginning their background work at the same moment. */
+/**
+ * A random delay of `ms` on average. The jitter keeps the nodes from all beginning their background
+ * work at the same moment.
+ */
 export function jittered(ms: Millis, prng: Prng): Millis {
   return Math.ceil(ms * (0.5 + prng.next()))
 }
@@ -31,7 +36,10 @@ export interface ThrottleInit {
   readonly window?: () => number
 }
 
-/** The window has at most this many copies for each of `transfersAtOnce`, and they have at most this many bytes. By default 1,536 copies in 2 MiB. */
+/**
+ * The window has at most this many copies for each of `transfersAtOnce`, and they have at most this
+ * many bytes. By default 1,536 copies in 2 MiB.
+ */
 export const WINDOW_PER_PIECE = { copies: 96, bytes: 128 * 1024 }
 
 /**
@@ -45,8 +53,8 @@ const LONGEST_PAUSE_MS = 1_000
 
 /**
  * Idle time counts towards later pauses up to this, so small jobs never wait. A slow node must be
- * able to answer a caller's window on this credit. Otherwise it would pause as well, the caller would
- * count that as work, and the two shares would multiply.
+ * able to answer a caller's window on this credit. Otherwise it would pause as well, the caller
+ * would count that as work, and the two shares would multiply.
  */
 const CREDIT_MS = 300
 
@@ -80,7 +88,10 @@ export class Throttle {
     this.#init = init
   }
 
-  /** Whether another piece of work may begin now. If so, it counts as begun, and `ended` has to follow. */
+  /**
+   * Whether another piece of work may begin now. If so, it counts as begun, and `ended` has to
+   * follow.
+   */
   begin(): boolean {
     if (!this.#admits(this.#running < this.#init.options.transfersAtOnce)) return false
     this.#running++
@@ -198,11 +209,13 @@ export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free' | 'window
 }
 
 /**
- * The queue of other nodes' background RPCs. They are served in order, under a separate throttle. Delayed answers act as backpressure on
- * the callers. Its window is always as large as a caller's can be.
+ * The queue of other nodes' background RPCs. They are served in order, under a separate throttle.
+ * Delayed answers act as backpressure on the callers. Its window is always as large as a caller's
+ * can be.
  *
- * The next RPC is served after MAX_INTERVAL_MS even if the throttle stays closed. Those being served may be waiting for another node, whose
- * RPCs in turn wait here: two nodes that are back from a long absence ask each other about every copy (repair/long-absence.ts).
+ * The next RPC is served after MAX_INTERVAL_MS even if the throttle stays closed. Those being
+ * served may be waiting for another node, whose RPCs in turn wait here: two nodes that are back
+ * from a long absence ask each other about every copy (repair/long-absence.ts).
  *
  *   arrives ──► the throttle is open, none waits ──► served ──► answered
  *     ├──► waits in the queue ─────────────────────────┘
@@ -214,7 +227,10 @@ export class BackgroundQueue {
   readonly #queue: { readonly from: NodeId; readonly message: Message; readonly bytes: number }[] =
     []
   #places = 0
-  /** For each RPC being served, what frees its place in the throttle. One that arrived twice has two places. */
+  /**
+   * For each RPC being served, what frees its place in the throttle. One that arrived twice has two
+   * places.
+   */
   readonly #served = new Map<string, (() => void)[]>()
   #servedAt: Millis = 0
 
@@ -272,7 +288,10 @@ export class BackgroundQueue {
   }
 }
 
-/** The memory that an RPC about one copy holds while it is served. A copy that is read is sent at once. Infinity for RPCs about many keys. */
+/**
+ * The memory that an RPC about one copy holds while it is served. A copy that is read is sent at
+ * once. Infinity for RPCs about many keys.
+ */
 function bytesHeldBy(message: Message): number {
   if (message.type === 'read' || message.type === 'versions') return 0
   if (message.type !== 'write') return Number.POSITIVE_INFINITY

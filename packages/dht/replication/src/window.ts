@@ -1,10 +1,13 @@
-// The congestion window of background work: how many copies may be in flight besides the throttle's usual pieces (throttle.ts). A few pieces at a time
-// leave a long link idle, since each waits for a round trip. But too many copies in flight time out in the queues of a slow link,
-// or of a busy peer. So the window follows the delay of the answers, as in LEDBAT (RFC 6817):
+// The congestion window of background work: how many copies may be in flight besides the throttle's
+// usual pieces (throttle.ts). A few pieces at a time leave a long link idle, since each waits for a
+// round trip. But too many copies in flight time out in the queues of a slow link, or of a busy
+// peer. So the window follows the delay of the answers, as in LEDBAT (RFC 6817):
 //
 //   prompt    The window grows, if it is in use. It doubles with each round trip.
-//   late      The answer took TARGET_MS longer than the peer's fastest. The window halves with each round trip.
-//   refused   The peer is overloaded, silent, or of a release whose queue is short. The window closes.
+//   late      The answer took TARGET_MS longer than the peer's fastest. The window halves with each
+//             round trip.
+//   refused   The peer is overloaded, silent, or of a release whose queue is short. The window
+//             closes.
 //
 // It also closes after a pause, because the links and the peers may have changed.
 import { LruMap, type Millis, type NodeId } from '@halley/model'

@@ -2,7 +2,10 @@
 import { it } from 'node:test'
 import { type Layer, scenario } from './scenario.ts'
 
-/** Adds the inputs `indexed`, which ends the scan of an empty index, and `get TURN KEY`. `read` is that of a coordinator. */
+/**
+ * Adds the inputs `indexed`, which ends the scan of an empty index, and `get TURN KEY`. `read` is
+ * that of a coordinator.
+ */
 const withGets: Layer =
   (core, { now }) =>
   (input, next) => {

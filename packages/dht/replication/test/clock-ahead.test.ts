@@ -1,4 +1,5 @@
-// A node whose wall clock is weeks ahead. Neither it nor the others may forget anything before its time.
+// A node whose wall clock is weeks ahead. Neither it nor the others may forget anything before its
+// time.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { ObjectRecord } from '@halley/model'

@@ -5,7 +5,10 @@ import { Contacts } from '../src/repair/contacts.ts'
 const START = 1_000_000
 const GRACE_MS = 86_400_000
 
-/** Whether a node that has been cut off since its restart takes a version of this time for one that the home may lack. */
+/**
+ * Whether a node that has been cut off since its restart takes a version of this time for one that
+ * the home may lack.
+ */
 function wasApart(heardAt: number, writtenAt: number, isSuspected: boolean): boolean {
   let wall = START
   const stored = { since: 0, nodes: [{ node: 'home', heardAt, isDown: false, silence: undefined }] }

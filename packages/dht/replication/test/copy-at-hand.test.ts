@@ -1,4 +1,5 @@
-// A request reads its node's copy without the effect `storage.load`, unless the copy needs more than a read.
+// A request reads its node's copy without the effect `storage.load`, unless the copy needs more
+// than a read.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { EMPTY_RECORD, type ObjectRecord } from '@halley/model'

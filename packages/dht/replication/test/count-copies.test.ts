@@ -77,7 +77,10 @@ const NEIGHBOURS = Array.from({ length: 20_000 }, (_, at) => `near${at}`).filter
   (key) => positionOf(key).high >>> 20 === positionOf('key0').high >>> 20
 )
 
-/** Counts three times while `key0` keeps changing, and C is always one version behind. @param prepare changes the disks before each count */
+/**
+ * Counts three times while `key0` keeps changing, and C is always one version behind.
+ * @param prepare changes the disks before each count
+ */
 function countWhileBusy(prepare: (homes: Homes, round: number) => void = () => {}): CopyCount {
   let count: CopyCount | undefined
   for (const round of [2, 3, 4]) {

@@ -1,5 +1,5 @@
-// Exchanges between whole replication cores. They make homes alike, at a cost in proportion to the differences, and a peer that lies cannot
-// cause much work.
+// Exchanges between whole replication cores. They make homes alike, at a cost in proportion to the
+// differences, and a peer that lies cannot cause much work.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Key, type Message, merge, type ObjectRecord } from '@halley/model'
@@ -110,7 +110,10 @@ describe('an exchange', () => {
     assert.ok(moved <= 600 - before + 32, `${moved} copies were read again`)
   })
 
-  /** How long B takes for 2,000 copies, one at a time, while a request begins every half second at each of `serving`. */
+  /**
+   * How long B takes for 2,000 copies, one at a time, while a request begins every half second at
+   * each of `serving`.
+   */
   function fillingMs(serving: string, waitMs = 0): number {
     const homes = new Homes('AB', {
       quorum: { n: 2, r: 1, w: 1 },

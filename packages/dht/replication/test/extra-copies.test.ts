@@ -1,5 +1,5 @@
-// Copies besides the homes, between whole replication cores. There are five nodes. The homes of every key are B, C and D, in this order.
-// Objects may choose E and F for further copies.
+// Copies besides the homes, between whole replication cores. There are five nodes. The homes of
+// every key are B, C and D, in this order. Objects may choose E and F for further copies.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Edit, NodeId, Ranges, Sibling } from '@halley/model'
@@ -82,19 +82,17 @@ describe('leased copies', () => {
   it('learn of a deletion at once', () => {
     const homes = begun()
     give(homes, 'EF')
-    homes
-      .core('B')
-      .write(
-        1,
-        {
-          key: KEY,
-          base: homes.held('B', KEY),
-          edits: [deletion(homes.now)],
-          at: homes.now,
-          quorum: NRW
-        },
-        homes.now
-      )
+    homes.core('B').write(
+      1,
+      {
+        key: KEY,
+        base: homes.held('B', KEY),
+        edits: [deletion(homes.now)],
+        at: homes.now,
+        quorum: NRW
+      },
+      homes.now
+    )
     homes.pass(1_000)
     for (const node of 'EF')
       assert.equal(homes.held(node, KEY).siblings[0]?.kind, 'tombstone', node)
@@ -108,19 +106,17 @@ describe('leased copies', () => {
     give(homes, 'E')
     homes.bend = (_, message) =>
       message.type === 'write' && message.background ? undefined : message
-    homes
-      .core('B')
-      .write(
-        1,
-        {
-          key: KEY,
-          base: homes.held('B', KEY),
-          edits: [deletion(homes.now)],
-          at: homes.now,
-          quorum: NRW
-        },
-        homes.now
-      )
+    homes.core('B').write(
+      1,
+      {
+        key: KEY,
+        base: homes.held('B', KEY),
+        edits: [deletion(homes.now)],
+        at: homes.now,
+        quorum: NRW
+      },
+      homes.now
+    )
     homes.pass(MINUTE)
     assert.equal(show(homes.held('E', KEY)), '{a1} a1=x')
     homes.bend = (_, message) => message

@@ -1,5 +1,5 @@
-// Filling a home that lacks many copies, between whole replication cores: who sends them, and how much is in flight. The rates are tested in
-// packages/measuring/simulator/test/moves.test.ts.
+// Filling a home that lacks many copies, between whole replication cores: who sends them, and how
+// much is in flight. The rates are tested in packages/measuring/simulator/test/moves.test.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Failure, Message, NodeId, ObjectRecord, Ranges } from '@halley/model'

@@ -1,4 +1,5 @@
-// The limits of hinted handoff, as traces of node A: retries, the limits on hints, homes that never come back.
+// The limits of hinted handoff, as traces of node A: retries, the limits on hints, homes that never
+// come back.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'

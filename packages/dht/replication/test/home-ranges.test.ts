@@ -1,4 +1,5 @@
-// Of which keys a node counts itself a home. The ranges are compared with brute force, for random nodes and keys.
+// Of which keys a node counts itself a home. The ranges are compared with brute force, for random
+// nodes and keys.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

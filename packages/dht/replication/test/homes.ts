@@ -1,6 +1,7 @@
-// A few replication cores in one process, all of them homes of every key unless a test says otherwise: disks in memory,
-// messages that take a millisecond and arrive in order, and time that passes from one deadline to the next. Messages are counted, with
-// their encoded bytes if asked for.
+// A few replication cores in one process, all of them homes of every key unless a test says
+// otherwise: disks in memory, messages that take a millisecond and arrive in order, and time that
+// passes from one deadline to the next. Messages are counted, with their encoded bytes if asked
+// for.
 //
 //   const homes = new Homes('AB')
 //   homes.hold('A', 'k', record('{a1} a1=x'))      A's disk has it from before the start
@@ -105,7 +106,9 @@ export class Homes {
     this.disk(name).put(key, record)
   }
 
-  /** All cores read their index, and learn their ranges: everything, unless `ranges` says otherwise. */
+  /**
+   * All cores read their index, and learn their ranges: everything, unless `ranges` says otherwise.
+   */
   start(ranges?: (name: NodeId) => Ranges): void {
     for (const name of this.#homes.keys()) this.#begin(name, ranges)
     this.settle()

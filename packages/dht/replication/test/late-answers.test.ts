@@ -1,4 +1,5 @@
-// All nodes but the coordinator answer after their timeout. The first late answer completes the quorum.
+// All nodes but the coordinator answer after their timeout. The first late answer completes the
+// quorum.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DEFAULT_QUORUM, EMPTY_RECORD, type Message, type NodeId } from '@halley/model'

@@ -1,5 +1,5 @@
-// Copies that are not needed here any more, between whole replication cores. There are four nodes. The homes of every key are B, C and D,
-// and A has copies that it should not have.
+// Copies that are not needed here any more, between whole replication cores. There are four nodes.
+// The homes of every key are B, C and D, and A has copies that it should not have.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isOwned, type Message, type NodeId, ownedKey, type Ranges } from '@halley/model'
@@ -523,8 +523,8 @@ function withLeftover(
 }
 
 /**
- * A holds a copy from the beginning of time, two grace times later. The homes, B and on, have these copies; the databases of all are
- * there since `since`.
+ * A holds a copy from the beginning of time, two grace times later. The homes, B and on, have these
+ * copies; the databases of all are there since `since`.
  */
 function old(copies: readonly string[], since: number, options = OPTIONS): Homes {
   const names = 'BCD'.slice(0, copies.length)
@@ -553,8 +553,8 @@ function spent(copies: readonly string[]): Homes {
 }
 
 /**
- * D comes back after ten grace times, with this copy, written at `writtenAt`; B and C were there as `uptime` says, and C may know
- * something.
+ * D comes back after ten grace times, with this copy, written at `writtenAt`; B and C were there as
+ * `uptime` says, and C may know something.
  */
 function returned(
   copy: string,

@@ -1,5 +1,5 @@
-// Versions that met in a copy are merged once, by one of the homes, without a request. Instead of the objects core, a few lines here merge
-// what they read: the letters of all states, sorted.
+// Versions that met in a copy are merged once, by one of the homes, without a request. Instead of
+// the objects core, a few lines here merge what they read: the letters of all states, sorted.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

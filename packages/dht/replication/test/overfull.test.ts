@@ -1,5 +1,6 @@
-// More concurrent versions than a record may hold. That happens if many coordinators cannot hear each other, and each accepts as many as it
-// may. No copy can hold them all, and none is lost: reads show as many as fit, and a write that supersedes some makes room for others.
+// More concurrent versions than a record may hold. That happens if many coordinators cannot hear
+// each other, and each accepts as many as it may. No copy can hold them all, and none is lost:
+// reads show as many as fit, and a write that supersedes some makes room for others.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

@@ -1,4 +1,5 @@
-// The verifier's cache of decoded keys: a put examines only what it changes, and leaves the cached state alone.
+// The verifier's cache of decoded keys: a put examines only what it changes, and leaves the cached
+// state alone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

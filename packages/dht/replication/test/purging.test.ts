@@ -1,4 +1,5 @@
-// Purging tombstones and shrinking expired values, between whole replication cores. The homes of every key are A, B and C.
+// Purging tombstones and shrinking expired values, between whole replication cores. The homes of
+// every key are A, B and C.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { digestOf, type Key, type Message, type ObjectRecord, packBits64 } from '@halley/model'

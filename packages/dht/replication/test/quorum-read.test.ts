@@ -24,7 +24,10 @@ interface Setting {
   readonly narrow?: string
 }
 
-/** A read of `list` (one letter a node); its steps are reported as `B says {b1} b1=x`, `B is silent` and `time passes`. */
+/**
+ * A read of `list` (one letter a node); its steps are reported as `B says {b1} b1=x`, `B is silent`
+ * and `time passes`.
+ */
 function reading({
   self = 'Z',
   list = 'ABCDE',

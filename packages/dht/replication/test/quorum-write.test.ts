@@ -1,4 +1,5 @@
-// The decisions of one quorum write: which nodes get a copy, for which home, and when the write is acknowledged.
+// The decisions of one quorum write: which nodes get a copy, for which home, and when the write is
+// acknowledged.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

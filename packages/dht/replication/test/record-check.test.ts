@@ -1,4 +1,5 @@
-// Damage of a disk where no request reads, between whole replication cores. All nodes are homes of every key.
+// Damage of a disk where no request reads, between whole replication cores. All nodes are homes of
+// every key.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { record, show } from '../../model/test/words.ts'

@@ -1,4 +1,5 @@
-// What a replica stores beside the record: its own state of the object, and the hints of copies that it keeps for other homes.
+// What a replica stores beside the record: its own state of the object, and the hints of copies
+// that it keeps for other homes.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { record } from '../../model/test/words.ts'

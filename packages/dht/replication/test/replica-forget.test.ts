@@ -1,4 +1,5 @@
-// Copies that are forgotten, and begun again. No dot is issued twice, and nothing that other nodes still hold is lost.
+// Copies that are forgotten, and begun again. No dot is issued twice, and nothing that other nodes
+// still hold is lost.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { actorOf, EMPTY_RECORD, merge, type ObjectRecord } from '@halley/model'

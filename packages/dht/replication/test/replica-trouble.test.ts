@@ -1,4 +1,5 @@
-// The replica in trouble: disks that refuse, records that are full, callers that call again from within an answer.
+// The replica in trouble: disks that refuse, records that are full, callers that call again from
+// within an answer.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ObjectRecord, RECORD_SIBLINGS } from '@halley/model'

@@ -1,4 +1,5 @@
-// The replica: this node's own copies. Each test is the log of its effects and of what readers and writers are told.
+// The replica: this node's own copies. Each test is the log of its effects and of what readers and
+// writers are told.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { record } from '../../model/test/words.ts'

@@ -1,9 +1,12 @@
-// Four databases write one object and exchange their records at random moments. Their clocks differ, and they prune their version vectors
-// to almost nothing. Each has a set beside it that never forgets which events it heard of, and which were superseded.
+// Four databases write one object and exchange their records at random moments. Their clocks
+// differ, and they prune their version vectors to almost nothing. Each has a set beside it that
+// never forgets which events it heard of, and which were superseded.
 //
-//   always                  No event is issued twice. Nothing that was heard of is missing, unless it was superseded.
+//   always                  No event is issued twice. Nothing that was heard of is missing, unless
+//                           it was superseded.
 //   in the end              Databases that heard of the same events hold the same.
-//   if none is away for     No superseded version comes back, and the order of the exchanges does not matter: all is as if nothing had been
+//   if none is away for     No superseded version comes back, and the order of the exchanges does
+//                           not matter: all is as if nothing had been
 //   longer than the grace   pruned.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,5 @@
-// Open questions. Each asker gets the answer of the node that it asked, or hears that there will be none, and never both.
+// Open questions. Each asker gets the answer of the node that it asked, or hears that there will be
+// none, and never both.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Message } from '@halley/model'

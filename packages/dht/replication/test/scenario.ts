@@ -1,5 +1,6 @@
-// Scenarios as text, after etcd's: the inputs (after `>`) and below each the exact effects, compared as a whole. A
-// scenario is the trace of node A. To see what changed, read the diff; to accept it, paste the new trace.
+// Scenarios as text, after etcd's: the inputs (after `>`) and below each the exact effects,
+// compared as a whole. A scenario is the trace of node A. To see what changed, read the diff; to
+// accept it, paste the new trace.
 //
 //   > write 1 k y over a1 on {a1} a1=x       a turn commits y, decided on that record
 //     load k
@@ -13,7 +14,10 @@ import { REPLICATION_DEFAULTS, type ReplicationOptions } from '../src/options.ts
 import { Replication } from '../src/replication.ts'
 import { BROKEN, local, put, showStore } from './words.ts'
 
-/** A part that is built on the core. It gets each input first, and passes those that are not its own to `next`. */
+/**
+ * A part that is built on the core. It gets each input first, and passes those that are not its own
+ * to `next`.
+ */
 export type Layer = (
   core: Replication,
   world: { readonly now: () => number; readonly say: (line: string) => void }
@@ -39,7 +43,8 @@ export function scenario(
     options: { ...REPLICATION_DEFAULTS, ...options },
     wall: () => player.now,
     emit: (effect) => {
-      // Emitted each time that an operation has to do without a node: late-coordinator.test.ts tests it.
+      // Emitted each time that an operation has to do without a node: late-coordinator.test.ts
+      // tests it.
       if (effect.type !== 'missed') trace.push(showEffect(effect))
     }
   })
@@ -135,7 +140,8 @@ function quorumOf(text: string): Quorum {
   return { n, r, w }
 }
 
-// `y over a1 b1 on {a1 b1} a1=x`, `got=y over a1 on {a1} a1=x` (by a get), `local=7 on {a1} a1=x`; a trailing `as 5.3.3` is the quorum
+// `y over a1 b1 on {a1 b1} a1=x`, `got=y over a1 on {a1} a1=x` (by a get), `local=7 on {a1} a1=x`;
+// a trailing `as 5.3.3` is the quorum
 function commitOf(key: string, text: string) {
   const found = /^(\S+)(?: over ([a-f0-9 ]+?))? on (\{.*?)(?: as (\d\.\d\.\d))?$/.exec(text)
   assert.ok(found, `"${text}" is not a commit`)
@@ -156,7 +162,10 @@ const ANSWERED = {
 } as const
 
 // `ok`, `alone {a1} a1=x`: from its own copy, `STOPPING`, `NO_REPLICA@B`: B decides
-/** `NO_REPLICA@B` names the node that decides. `BUSY!` is declined for trouble, and `CODE_TOO_LARGE!low` under the limits `low`. */
+/**
+ * `NO_REPLICA@B` names the node that decides. `BUSY!` is declined for trouble, and
+ * `CODE_TOO_LARGE!low` under the limits `low`.
+ */
 export function responseOf(text: string): ClientResponse {
   if (text.startsWith('alone ')) {
     const { context, siblings } = record(text.slice(6))

@@ -1,4 +1,5 @@
-// Which answers to a read count on an open network. The homes are A, B and C, and D follows them in the list.
+// Which answers to a read count on an open network. The homes are A, B and C, and D follows them in
+// the list.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EMPTY_RECORD, type ObjectRecord } from '@halley/model'

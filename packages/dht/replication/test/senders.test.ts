@@ -1,4 +1,5 @@
-// Whose records a node merges on an open network. The homes of every key are A, B and C; D and E follow them in the list.
+// Whose records a node merges on an open network. The homes of every key are A, B and C; D and E
+// follow them in the list.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

@@ -1,4 +1,5 @@
-// A node that is paused for weeks while it writes. Its new version is then as old as objects whose deletion may be forgotten.
+// A node that is paused for weeks while it writes. Its new version is then as old as objects whose
+// deletion may be forgotten.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_RECORD } from '@halley/model'

@@ -1,4 +1,5 @@
-// How much room the copies at a node take, by owner, and which writes are refused because it would be too much.
+// How much room the copies at a node take, by owner, and which writes are refused because it would
+// be too much.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

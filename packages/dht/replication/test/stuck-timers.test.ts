@@ -1,4 +1,5 @@
-// Timers that cannot run hold up no others, and take bounded memory and work. The disk is computed, so that it can hold any number of them.
+// Timers that cannot run hold up no others, and take bounded memory and work. The disk is computed,
+// so that it can hold any number of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Counts, compareTimerEntries, type Key, type NodeId, type TimerEntry } from '@halley/model'
@@ -13,7 +14,10 @@ const MINUTE = 60_000
 const START = 2_000_000
 const OBJECT = record('{a1} a1=x!timer')
 
-/** A node with `count` timers `stuck/N`, of which the Nth is due at `from + N`. Their ticks fail until `isCured`. */
+/**
+ * A node with `count` timers `stuck/N`, of which the Nth is due at `from + N`. Their ticks fail
+ * until `isCured`.
+ */
 class Node {
   now = START
   isCured = false

@@ -14,7 +14,10 @@ function keysLike(prefix: string, count: number): Key[] {
   return Array.from({ length: count }, (_, at) => `${prefix}/${at}`)
 }
 
-/** B answers with this failure when it is sent a copy of a key that begins with `stuck`. Returns the keys that it is sent. */
+/**
+ * B answers with this failure when it is sent a copy of a key that begins with `stuck`. Returns the
+ * keys that it is sent.
+ */
 function refuseStuck(homes: Homes, failure = REFUSAL): Key[] {
   const sent: Key[] = []
   const refused = new Set<number>()

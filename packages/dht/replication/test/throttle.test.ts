@@ -1,4 +1,5 @@
-// Background work gives way to requests: how many pieces run at a time, how long the pauses are, and the queue of other nodes' questions.
+// Background work gives way to requests: how many pieces run at a time, how long the pauses are,
+// and the queue of other nodes' questions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counts, type Message, type NodeId } from '@halley/model'
@@ -35,7 +36,9 @@ describe('the throttle of background work', () => {
     assert.equal(throttle.begin(), true)
   })
 
-  /** The percentage of two minutes in which work is in flight, if each batch of it takes `batchMs`. */
+  /**
+   * The percentage of two minutes in which work is in flight, if each batch of it takes `batchMs`.
+   */
   function percentOfTime(batchMs: number, repairPercent: number, isServing = true): number {
     const clock = new Clock()
     clock.isServing = isServing

@@ -1,5 +1,5 @@
-// Timers of objects: which of them are in memory, which home runs one, and what happens after that. The copies, the lists of homes and the
-// disk are a few lines here.
+// Timers of objects: which of them are in memory, which home runs one, and what happens after that.
+// The copies, the lists of homes and the disk are a few lines here.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

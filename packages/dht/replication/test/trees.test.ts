@@ -1,5 +1,5 @@
-// The hash trees while the index is still being read. Whatever the order of the scan, the stores and their acknowledgements, each copy
-// counts once in the end, as the disk has it.
+// The hash trees while the index is still being read. Whatever the order of the scan, the stores
+// and their acknowledgements, each copy counts once in the end, as the disk has it.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { type Bits64, compareBits64, EVERYWHERE, type IndexEntry, positionOf } from '@halley/model'

@@ -1,4 +1,5 @@
-// Short words for what the tests of this package need: contents, edits, failures, and effects as lines of text.
+// Short words for what the tests of this package need: contents, edits, failures, and effects as
+// lines of text.
 import type { Content, Edit, Failure } from '@halley/model'
 import { dot, show, showDot, sibling } from '../../model/test/words.ts'
 import type { Reader, Store, Writer } from '../src/replica/copy.ts'
@@ -35,7 +36,9 @@ export function local(text: string): Uint8Array {
   return Buffer.from(text)
 }
 
-/** A replica's effects and what its readers and writers are told, in the order in which it happens. */
+/**
+ * A replica's effects and what its readers and writers are told, in the order in which it happens.
+ */
 export class Log {
   #lines: string[] = []
 

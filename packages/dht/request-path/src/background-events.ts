@@ -1,5 +1,6 @@
-// Runs the events of objects that no request causes: merging concurrent versions, a timer that is due, or choosing nodes for extra copies.
-// Like a request, each gets a turn (one execution of an event) in the objects core, the state machine that runs handlers.
+// Runs the events of objects that no request causes: merging concurrent versions, a timer that is
+// due, or choosing nodes for extra copies. Like a request, each gets a turn (one execution of an
+// event) in the objects core, the state machine that runs handlers.
 import { type Failure, type Key, type Millis, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Parts } from './parts.ts'
@@ -29,7 +30,10 @@ export class BackgroundEvents {
     objects.arrive(turn, request, { id: self }, now)
   }
 
-  /** The object wants to choose the nodes for its extra copies. Only its coordinator runs that event. */
+  /**
+   * The object wants to choose the nodes for its extra copies. Only its coordinator runs that
+   * event.
+   */
   select(key: Key, now: Millis): void {
     const { objects, replication, self, declines, nextTurn, isDown } = this.#init
     replication.nodesOf(key, now, (list) => {
@@ -38,7 +42,8 @@ export class BackgroundEvents {
       const turn = nextTurn()
       this.#byTurn.set(turn, { type: 'select' })
       const request = { op: 'select' as const, key, neighbors: list.slice(0, REPLICAS) }
-      // The lookup may have taken seconds, so the time is read again. With the old time, the handlers' CPU budget would be refilled twice for that span.
+      // The lookup may have taken seconds, so the time is read again. With the old time, the
+      // handlers' CPU budget would be refilled twice for that span.
       objects.arrive(turn, request, { id: self }, this.#init.now())
     })
   }

@@ -1,11 +1,14 @@
-// Executes the network calls that handlers make (comet.get, put, delete and lookup). A call addresses one of three things:
+// Executes the network calls that handlers make (comet.get, put, delete and lookup). A call
+// addresses one of three things:
 //
 //   lookup                  which nodes are responsible for a key
-//   the object itself       its replicas, each of which answers for its own copy, or nodes that are to keep a copy
-//   another object          a request through its coordinator, as a client of this node would send it
+//   the object itself       its replicas, each of which answers for its own copy, or nodes that are
+//                           to keep a copy
+//   another object          a request through its coordinator, as a client of this node would send
+//                           it
 //
-// dht/objects/src/calls.ts has already decided that the handler may make the call. The objects core ignores an answer that arrives after the
-// call has timed out.
+// dht/objects/src/calls.ts has already decided that the handler may make the call. The objects core
+// ignores an answer that arrives after the call has timed out.
 import {
   type Caller,
   type ClientRequest,
@@ -49,7 +52,10 @@ export interface CallsInit {
 
 export class Calls {
   readonly #init: CallsInit
-  /** Calls that wait for a response, by the id of their request. These ids are negative; those of clients are positive. */
+  /**
+   * Calls that wait for a response, by the id of their request. These ids are negative; those of
+   * clients are positive.
+   */
   readonly #open = new Map<number, CallEffect>()
   #next = -1
 
@@ -81,7 +87,10 @@ export class Calls {
     return true
   }
 
-  /** Sends extra copies: to the nodes that have accepted leases during an event (`spread`), or that the object has chosen (`place`). */
+  /**
+   * Sends extra copies: to the nodes that have accepted leases during an event (`spread`), or that
+   * the object has chosen (`place`).
+   */
   copy({ type, key, nodes }: ObjectsEffect & { type: 'spread' | 'place' }, now: Millis): void {
     const { replication, sent } = this.#init
     replication.copies(now)[type](key, nodes, (bytes) => sent(key, bytes))
@@ -159,8 +168,8 @@ export class Calls {
 
 function requestOf({ call }: CallEffect): ClientRequest {
   const { type, key, payload, value = NOTHING } = call
-  // A handler cannot send code. If there were no object, its put would create a plain value that no handler ever sees. So the put only
-  // updates.
+  // A handler cannot send code. If there were no object, its put would create a plain value that no
+  // handler ever sees. So the put only updates.
   if (type === 'put') return { op: 'put', key, value, update: true }
   return {
     op: type === 'delete' ? type : 'get',
@@ -196,7 +205,10 @@ function answerOf(node: NodeId, key: Key, response: ClientResponse): NodeAnswer 
   return value === undefined ? { node, failure: NO_COPY } : { node, value }
 }
 
-/** The handler gets all answers as one value, so together they must not exceed the size limit of a value. */
+/**
+ * The handler gets all answers as one value, so together they must not exceed the size limit of a
+ * value.
+ */
 function limitTotalSize(answers: readonly NodeAnswer[]): NodeAnswer[] {
   let bytesLeft = VALUE_BYTES
   return answers.map((answer) => {

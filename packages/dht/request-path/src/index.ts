@@ -1,4 +1,5 @@
-// @halley/request-path: takes a request from its origin to its coordinator. Start reading at request/plan.ts.
+// @halley/request-path: takes a request from its origin to its coordinator. Start reading at
+//   request/plan.ts.
 export { BackgroundEvents } from './background-events.ts'
 export { Calls } from './calls.ts'
 export { ADMISSION_COUNTS, REPEAT_COUNTS, REPLY_COUNTS, WATCHER_COUNTS } from './counts.ts'

@@ -14,7 +14,10 @@ export interface DhtOptions
     MembershipOptions,
     AdmissionOptions,
     RepliesOptions {
-  /** How keys are placed: at the nearest nodes of the overlay (`xor`), or in a ring of members that all nodes know. */
+  /**
+   * How keys are placed: at the nearest nodes of the overlay (`xor`), or in a ring of members that
+   * all nodes know.
+   */
   readonly placement: Placement
   /** This node takes part in the overlay without storing. */
   readonly isVisitor?: boolean

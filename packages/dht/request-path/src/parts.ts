@@ -1,4 +1,5 @@
-// What the parts of the request path share. interfaces/cores/src/node.ts builds it, and each part's `…Init` type picks what it uses.
+// What the parts of the request path share. interfaces/cores/src/node.ts builds it, and each part's
+// `…Init` type picks what it uses.
 import type { Coordinate, Failure, Message, Millis, NodeId } from '@halley/model'
 import type { Objects } from '@halley/objects'
 import type { Replication, Standings } from '@halley/replication'
@@ -19,7 +20,10 @@ export interface Parts {
   /** This node's network coordinates, which the requests of its clients carry. */
   readonly coordinates: () => Coordinate | undefined
   readonly nextTurn: () => number
-  /** The reason why this node may not coordinate now, or undefined. @param storesNothing the request leaves no copy here */
+  /**
+   * The reason why this node may not coordinate now, or undefined.
+   * @param storesNothing the request leaves no copy here
+   */
   readonly declines: (storesNothing?: boolean) => Failure | undefined
   readonly stalls: Stalls
   /** The digest of this node's limits (request/declining.ts). */

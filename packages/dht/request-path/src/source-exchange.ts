@@ -1,12 +1,14 @@
-// Keeps the source code of objects out of replication messages, which would otherwise repeat it with every write. A source that this node
-// has stored is sent as its hash. A receiver that lacks it holds the message back, and fetches the source from the sender:
+// Keeps the source code of objects out of replication messages, which would otherwise repeat it
+// with every write. A source that this node has stored is sent as its hash. A receiver that lacks
+// it holds the message back, and fetches the source from the sender:
 //
 //   ── write, with the hash ──►      the receiver's cores get the whole record, so what they acknowledge includes the code
 //   ◄── fetch ──
 //   ── source ──►
 //   ◄── stored ──
 //
-// A source that is not stored here yet is sent whole, since the receiver is unlikely to have it. So new code costs no extra round trip.
+// A source that is not stored here yet is sent whole, since the receiver is unlikely to have it. So
+// new code costs no extra round trip.
 import {
   type Code,
   type Deadline,
@@ -51,10 +53,16 @@ interface Held {
 /** How long a message waits for a source. By then its RPC has timed out. */
 const HOLD_MS = 10_000
 
-/** A source is fetched again for a message that arrives this much later, in case the first fetch was lost. */
+/**
+ * A source is fetched again for a message that arrives this much later, in case the first fetch was
+ * lost.
+ */
 const REFETCH_MS = 500
 
-/** Beyond these bounds the oldest messages fail, so a peer that never answers cannot block those of the others. */
+/**
+ * Beyond these bounds the oldest messages fail, so a peer that never answers cannot block those of
+ * the others.
+ */
 const HELD_MESSAGES = 2_048
 const HELD_BYTES = 32 * 1024 * 1024
 
@@ -108,7 +116,8 @@ export class SourceExchange {
       case 'record':
         return this.#complete(from, message, now)
       case 'present': {
-        // If a source is missing, the summary is delivered without the record. The watcher's node then reads the object.
+        // If a source is missing, the summary is delivered without the record. The watcher's node
+        // then reads the object.
         const { record: sent, ...summary } = message
         const record = sent && withSources(sent, this.#find)
         const isWhole = record !== undefined && omittedSources(record).length === 0
@@ -179,7 +188,8 @@ export class SourceExchange {
   #fail(held: Held): void {
     const { type, id } = this.#release(held)
     const { send, deliver } = this.#init
-    // The sender of a write waits for the answer. A record is itself an answer, for which this node waits.
+    // The sender of a write waits for the answer. A record is itself an answer, for which this node
+    // waits.
     const tell = type === 'write' ? send : deliver
     tell(held.from, { type: 'failed', id, failure: NO_SOURCE })
   }

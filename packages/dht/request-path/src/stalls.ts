@@ -1,10 +1,12 @@
-// Tracks which nodes are stalled: they answer pings, but their disk hangs, or their sandbox no longer answers. The driver detects this node's stalls.
+// Tracks which nodes are stalled: they answer pings, but their disk hangs, or their sandbox no
+// longer answers. The driver detects this node's stalls.
 //
-// A stalled node leaves coordinating, timers and the leadership of Raft groups to a replica that is not stalled. If there is none, it continues as before.
-// No write is failed because of a stall, so one that completes late is an ordinary slow write.
+// A stalled node leaves coordinating, timers and the leadership of Raft groups to a replica that is
+// not stalled. If there is none, it continues as before. No write is failed because of a stall, so
+// one that completes late is an ordinary slow write.
 //
-// A stalled node sends a notice to each peer that it hears from, and another when the stall ends. A notice is
-// a `failed` message with the id 0, which no RPC has.
+// A stalled node sends a notice to each peer that it hears from, and another when the stall ends. A
+// notice is a `failed` message with the id 0, which no RPC has.
 import {
   type Failure,
   LruMap,
@@ -14,7 +16,10 @@ import {
   type StalledPart
 } from '@halley/model'
 
-/** Worst first: without its disk a node cannot even vote. A slow disk is no stall, and is reported only so that every node can name it. */
+/**
+ * Worst first: without its disk a node cannot even vote. A slow disk is no stall, and is reported
+ * only so that every node can name it.
+ */
 const SYMPTOMS = ['disk', 'sandbox', 'slow-disk'] as const
 
 export type Symptom = (typeof SYMPTOMS)[number]
@@ -26,10 +31,16 @@ export interface StallsInit {
   readonly send: (to: NodeId, message: Message) => void
 }
 
-/** A disk hangs if it completes no write for this long. With an election, the others then have taken over within ten seconds. */
+/**
+ * A disk hangs if it completes no write for this long. With an election, the others then have taken
+ * over within ten seconds.
+ */
 export const DISK_HANGS_MS = 4_000
 
-/** With these a stalled node declines requests. The origin treats them like those of a failed disk or worker. */
+/**
+ * With these a stalled node declines requests. The origin treats them like those of a failed disk
+ * or worker.
+ */
 const FAILURES: Record<StalledPart, Failure> = {
   disk: { code: 'STORAGE_FAILED', message: 'the disk of this node hangs' },
   sandbox: { code: 'SANDBOX_FAULT', message: 'the sandbox of this node does not answer' }
@@ -89,7 +100,10 @@ export class Stalls {
     return Object.groupBy([this.#init.self, ...peers], (node) => this.#symptomOf(node) ?? 'none')
   }
 
-  /** Whether a later one of a key's homes can coordinate in this node's place. An origin asks no node twice, so earlier ones do not count. */
+  /**
+   * Whether a later one of a key's homes can coordinate in this node's place. An origin asks no
+   * node twice, so earlier ones do not count.
+   */
   hasSuccessor(homes: readonly NodeId[]): boolean {
     const { self, isDown } = this.#init
     const lastWorking = homes.findLastIndex((home) => this.of(home) === undefined && !isDown(home))
@@ -116,7 +130,10 @@ export class Stalls {
     if (sent === undefined || now() - sent.at >= REPEAT_MS) this.#notify(from)
   }
 
-  /** The connection to a peer is new or has ended. The peer may have restarted, and would then not report the end of its stall. */
+  /**
+   * The connection to a peer is new or has ended. The peer may have restarted, and would then not
+   * report the end of its stall.
+   */
   forget(peer: NodeId): void {
     this.#received.delete(peer)
   }

@@ -1,17 +1,21 @@
-// Watches: clients of this node that wait for objects to change. Each asks for the next state of an object, and gets it when there is one
-// that it has not seen. A watcher is `resting` if it is up to date, and `behind` if it needs a get:
+// Watches: clients of this node that wait for objects to change. Each asks for the next state of an
+// object, and gets it when there is one that it has not seen. A watcher is `resting` if it is up to
+// date, and `behind` if it needs a get:
 //
 //   the first state ──► behind ──get──► answered
 //   a later one ──► resting ──news──► behind ──get──► something new: answered
 //                     ▲                          └──► nothing new ──┐
 //                     └─────────────────────────────────────────────┘
 //
-// - One get answers all watchers of an object if no handler ran for it. Otherwise each view has its own get, because onGet may answer
-//   each one differently. Watchers have the same view if a handler cannot tell them apart.
-// - No get for a watcher changes anything, not even the first. A change would trigger the watch again, and a client begins its watch anew
-//   whenever it reconnects.
-// - A slow client asks for the next state later, and skips the states in between. So nothing is buffered for it here.
-// - Network failures are retried. A client is notified of a lasting failure, and gets the state when it is available again.
+// - One get answers all watchers of an object if no handler ran for it. Otherwise each view has its
+//   own get, because onGet may answer each one differently. Watchers have the same view if a
+//   handler cannot tell them apart.
+// - No get for a watcher changes anything, not even the first. A change would trigger the watch
+//   again, and a client begins its watch anew whenever it reconnects.
+// - A slow client asks for the next state later, and skips the states in between. So nothing is
+//   buffered for it here.
+// - Network failures are retried. A client is notified of a lasting failure, and gets the state
+//   when it is available again.
 import {
   type Caller,
   type Cancel,
@@ -69,7 +73,10 @@ interface Watcher {
   readonly caller: Caller
   /** Who is charged for it. */
   readonly source: Source
-  /** The watcher's place in the sequence of watches and gets. Earlier gets cannot answer it: the client may have written since they began. */
+  /**
+   * The watcher's place in the sequence of watches and gets. Earlier gets cannot answer it: the
+   * client may have written since they began.
+   */
   readonly since: number
   seen: WatchCursor | undefined
   isGone: boolean
@@ -92,7 +99,10 @@ interface Watched {
   isActive: boolean
   /** Since when its gets fail because of the network. */
   failingSince: Millis | undefined
-  /** The time of the last round (a check of the resting watchers), and how many rounds in a row found nothing new. */
+  /**
+   * The time of the last round (a check of the resting watchers), and how many rounds in a row
+   * found nothing new.
+   */
   roundAt: Millis
   emptyRounds: number
   nextRound: Millis
@@ -116,19 +126,29 @@ const KEYS = 15_000
 
 /** Maximum number of concurrent gets for watchers, so that other requests are still served. */
 const MAX_CONCURRENT_GETS = 32
-/** Maximum number of concurrent gets for one object. If its handler has to run at the coordinator, the coordinator gets this many from each node. */
+/**
+ * Maximum number of concurrent gets for one object. If its handler has to run at the coordinator,
+ * the coordinator gets this many from each node.
+ */
 const MAX_GETS_PER_OBJECT = 12
 
-/** How long to wait after the first notice of a write. By then the write is acknowledged, and a quorum finds it. */
+/**
+ * How long to wait after the first notice of a write. By then the write is acknowledged, and a
+ * quorum finds it.
+ */
 const SETTLE_MS = 20
 
 /**
- * The watchers of an object get at most one state in this time. It doubles after each round that finds nothing new, up to MAX_INTERVAL_MS.
+ * The watchers of an object get at most one state in this time. It doubles after each round that
+ * finds nothing new, up to MAX_INTERVAL_MS.
  */
 const MIN_INTERVAL_MS = 50
 const MAX_INTERVAL_MS = 5_000
 
-/** A key stays subscribed for this long after its last watcher was answered. Most clients ask for the next state at once. */
+/**
+ * A key stays subscribed for this long after its last watcher was answered. Most clients ask for
+ * the next state at once.
+ */
 const LINGER_MS = 10_000
 
 /** A client is notified of a network failure that lasts for longer than this. */
@@ -173,7 +193,8 @@ export class Watchers {
     const watcher: Watcher = {
       client,
       request,
-      // A watch of a read by another instance is charged to the client's address, but the method must see only the reading instance.
+      // A watch of a read by another instance is charged to the client's address, but the method
+      // must see only the reading instance.
       caller: isRead(request) ? withoutAddress(caller) : caller,
       source,
       since: this.#sequence++,
@@ -229,7 +250,8 @@ export class Watchers {
     watched.gets--
     watched.failingSince = isOutage ? (watched.failingSince ?? this.#init.now()) : undefined
     if (!isOutage) watched.isActive = !ranNoHandler(response)
-    // A failure names no versions, so it stands for those that the homes had reported when the get began.
+    // A failure names no versions, so it stands for those that the homes had reported when the get
+    // began.
     const seen: WatchCursor = response.ok
       ? { response, context: response.context, versions: storedVersions(response) }
       : { response, ...known }
@@ -310,7 +332,10 @@ export class Watchers {
     this.#scheduleRoundBy(watched, Math.max(settled, watched.roundAt + pace))
   }
 
-  /** Whether there is something newer than `seen`. `unsettled`: a write is in progress, and a quorum may not find it yet. */
+  /**
+   * Whether there is something newer than `seen`. `unsettled`: a write is in progress, and a quorum
+   * may not find it yet.
+   */
   #changeSince({ key }: Watched, seen: WatchCursor | undefined): 'none' | 'unsettled' | 'settled' {
     if (seen === undefined || isFailing(seen.response)) return 'settled'
     return this.#init.trackerOf(key).changeSince(key, seen)
@@ -403,8 +428,9 @@ function viewOf({ request: { payload, pin, ownedBy, instance }, caller }: Watche
 }
 
 /**
- * The other watchers for whom the response to a get is valid too. They must have come before the get began. An outage is valid for all of them. A stored
- * value is valid for those who ask for it in the same way. The result of a handler is valid for none, because it may depend on the caller.
+ * The other watchers for whom the response to a get is valid too. They must have come before the
+ * get began. An outage is valid for all of them. A stored value is valid for those who ask for it
+ * in the same way. The result of a handler is valid for none, because it may depend on the caller.
  */
 function othersServedBy({ watched, watcher, order }: Get, response: ClientResponse): Watcher[] {
   if (!isFailing(response) && !ranNoHandler(response)) return []
@@ -443,7 +469,10 @@ function isFailing(response: ClientResponse): boolean {
   return !response.ok && isTemporary(response.failure.code)
 }
 
-/** Whether both show the same versions, or the same failure. False for a method that reads other instances: its result can change without a new version. */
+/**
+ * Whether both show the same versions, or the same failure. False for a method that reads other
+ * instances: its result can change without a new version.
+ */
 function isSame(a: ClientResponse, b: ClientResponse): boolean {
   if (a === b) return true
   if ((readsOf(a) ?? readsOf(b)) !== undefined) return false

@@ -17,7 +17,10 @@ interface Run {
   readonly allowed: number
 }
 
-/** Requests arrive evenly, `perSecond` of them, at a server that does one at a time and needs `each` ms for it. */
+/**
+ * Requests arrive evenly, `perSecond` of them, at a server that does one at a time and needs `each`
+ * ms for it.
+ */
 function serve(each: number, perSecond: number, seconds: number, options = OPTIONS): Run {
   const admission = new Admission(options, 1)
   const line: { readonly name: number; readonly since: number }[] = []

@@ -1,4 +1,5 @@
-// A version that a client has seen and replaced stays replaced, and one that no client has seen is never lost, even while nodes are away.
+// A version that a client has seen and replaced stays replaced, and one that no client has seen is
+// never lost, even while nodes are away.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue, type VersionVector } from '@halley/model'

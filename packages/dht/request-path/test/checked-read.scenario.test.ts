@@ -1,4 +1,5 @@
-// Gets that the coordinator answers from its own copy, while the client's node asks another home, as traces of node A. It is no home of `k`.
+// Gets that the coordinator answers from its own copy, while the client's node asks another home,
+// as traces of node A. It is no home of `k`.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

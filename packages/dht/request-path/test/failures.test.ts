@@ -82,7 +82,8 @@ describe('cluster: a disk refuses', () => {
     const response = cluster.put('A', 'k', 'x', { context: {} })
     assert.equal(response.ok && response.coordinator, 'B')
     assert.equal(show(cluster.held('A', 'k')), '{}')
-    // Other nodes had stored the first coordinator's version already. Readers see the two equal versions as one.
+    // Other nodes had stored the first coordinator's version already. Readers see the two equal
+    // versions as one.
     assert.equal(
       show(cluster.held('D', 'k')),
       '{a1 b1} a1=x b1=x',

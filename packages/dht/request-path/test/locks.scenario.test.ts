@@ -1,4 +1,5 @@
-// How node A borrows locks. The notation is that of dht/replication/test/scenario.ts, with these inputs added:
+// How node A borrows locks. The notation is that of dht/replication/test/scenario.ts, with these
+// inputs added:
 //
 //   > acquire 1     turn 1 has conditions, and needs the locks of k
 //   > renew 1       it is about to write

@@ -1,4 +1,5 @@
-// How many messages each kind of request takes among five nodes, with N = 3 and R = W = 2. Messages are most of a request's cost.
+// How many messages each kind of request takes among five nodes, with N = 3 and R = W = 2. Messages
+// are most of a request's cost.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ClientResponse, encodeValue, type NodeId, type PutRequest } from '@halley/model'
@@ -74,7 +75,10 @@ describe('the messages of', () => {
 })
 
 describe('an origin that has met only objects with code', () => {
-  /** Makes one request for each of 64 new keys. Returns the median of their messages, and how many the origin has sent to the coordinator. */
+  /**
+   * Makes one request for each of 64 new keys. Returns the median of their messages, and how many
+   * the origin has sent to the coordinator.
+   */
   function visit(cluster: Cluster, kind: 'object' | 'value', request: typeof get, origin: NodeId) {
     let forwarded = 0
     const messages = Array.from({ length: 64 }, (_, at) => {

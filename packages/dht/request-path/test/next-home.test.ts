@@ -1,5 +1,5 @@
-// A coordinator with its own tuning leaves a request to the next home, if that one would get to run it.
-// A, B and C are the homes of every key, and A is the coordinator.
+// A coordinator with its own tuning leaves a request to the next home, if that one would get to run
+// it. A, B and C are the homes of every key, and A is the coordinator.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Cluster } from '../../../../test/support/cluster.ts'

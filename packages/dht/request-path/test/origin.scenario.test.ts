@@ -1,4 +1,5 @@
-// How a client's request finds its coordinator, as traces of node A, to which the client is connected.
+// How a client's request finds its coordinator, as traces of node A, to which the client is
+// connected.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

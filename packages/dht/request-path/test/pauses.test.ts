@@ -1,4 +1,5 @@
-// A node that was paused writes nothing for a request that is over. A, B and C are the homes of every key, and A is the coordinator.
+// A node that was paused writes nothing for a request that is over. A, B and C are the homes of
+// every key, and A is the coordinator.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -1,5 +1,5 @@
-// Permission for writes that must not be made twice, as traces of node A. As the coordinator, A asks for it. As the client's node, A gives
-// it.
+// Permission for writes that must not be made twice, as traces of node A. As the coordinator, A
+// asks for it. As the client's node, A gives it.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

@@ -1,4 +1,5 @@
-// Proofs whose signature is good, but whose claims are hostile. packages/interfaces/client/test/user.test.ts has real signatures.
+// Proofs whose signature is good, but whose claims are hostile.
+// packages/interfaces/client/test/user.test.ts has real signatures.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DEFAULT_QUORUM, sha256 } from '@halley/model'

@@ -1,4 +1,5 @@
-// One request has at most one effect, whoever repeats it. A, B and C are the homes of every key, and A is the coordinator.
+// One request has at most one effect, whoever repeats it. A, B and C are the homes of every key,
+// and A is the coordinator.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

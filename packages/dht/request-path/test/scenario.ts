@@ -1,11 +1,13 @@
-// Scenarios of an origin on top of the replication core. The notation is that of dht/replication/test/scenario.ts, with these inputs added:
+// Scenarios of an origin on top of the replication core. The notation is that of
+// dht/replication/test/scenario.ts, with these inputs added:
 //
 //   > request 1 get k         a client's request
 //   > coordinated 1 ok        this node has served it
-//   > permit 1 B 7            turn 1 asks B for permission for its request 7; `client 5`: this node's own request 5
+//   > permit 1 B 7            turn 1 asks B for permission for its request 7; `client 5`: this
+//                             node's own request 5
 //
-// If a scenario does not load a copy, the origin sends none with its request. That keeps those about other
-// things short.
+// If a scenario does not load a copy, the origin sends none with its request. That keeps those
+// about other things short.
 import type { ClientRequest, Message } from '@halley/model'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
 import {

@@ -1,4 +1,5 @@
-// A node that is no home gets a value from one home, and only its versions from another. A, B and C are the homes.
+// A node that is no home gets a value from one home, and only its versions from another. A, B and C
+// are the homes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Cluster } from '../../../../test/support/cluster.ts'

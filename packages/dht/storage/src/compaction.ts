@@ -1,17 +1,19 @@
-// Compaction: reclaims the disk space of deleted entries. LMDB reuses free pages, but never shrinks its file. So the file is replaced by a
-// copy without them: before the database is opened (`compactFile`), or while it is in use (`Compaction`).
+// Compaction: reclaims the disk space of deleted entries. LMDB reuses free pages, but never shrinks
+// its file. So the file is replaced by a copy without them: before the database is opened
+// (`compactFile`), or while it is in use (`Compaction`).
 //
 //   1. LMDB copies the database. Commits continue, and the keys that they change are recorded.
 //   2. The copy gets the current values of these keys, repeatedly, until few are left.
-//   3. Commits wait. The write-ahead log is checkpointed into the old database, and closed. The copy gets the last values, and
-//      is renamed to replace the old file.
+//   3. Commits wait. The write-ahead log is checkpointed into the old database, and closed. The
+//      copy gets the last values, and is renamed to replace the old file.
 //
-// LMDB trusts its files, and a damaged page crashes the process. So all pages of the original are checked before it is copied, and all
-// pages of the copy before it is opened. That check reads the files without LMDB. The copy replaces the original only if it has taken a
-// commit, and has as many entries.
+// LMDB trusts its files, and a damaged page crashes the process. So all pages of the original are
+// checked before it is copied, and all pages of the copy before it is opened. That check reads the
+// files without LMDB. The copy replaces the original only if it has taken a commit, and has as many
+// entries.
 //
-// The process may crash at any time. Before the rename the old file has everything, and after it the copy has. A copy that was never
-// renamed is removed at the next start.
+// The process may crash at any time. Before the rename the old file has everything, and after it
+// the copy has. A copy that was never renamed is removed at the next start.
 
 import { existsSync, renameSync, statfsSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -53,15 +55,16 @@ export async function removeDraft(file: string): Promise<void> {
 }
 
 /**
- * Compacts a database that is not open. The write-ahead log stays valid, because the copy keeps the database's note about that log
- * (log/recovery.ts). If copying fails, the file is unchanged.
+ * Compacts a database that is not open. The write-ahead log stays valid, because the copy keeps the
+ * database's note about that log (log/recovery.ts). If copying fails, the file is unchanged.
  */
 export async function compactFile(file: string, open: () => Promise<LmdbEngine>): Promise<void> {
   const engine = await open()
   try {
     const copy = await checkedCopy(engine)
     try {
-      // The copy replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts).
+      // The copy replaces the original, so the next start must not mistake it for a restored backup
+      // (folder/stamp.ts).
       if (!isCopied(engine, file)) await stampFile(copy, draftOf(file))
       compareCounts(engine, copy)
     } finally {
@@ -91,7 +94,8 @@ async function checkedCopy(original: LmdbEngine): Promise<LmdbEngine> {
       cause: error
     })
   })
-  // LMDB maps its lock file into memory. If a full disk has no room for a page of it, the process ends with SIGBUS.
+  // LMDB maps its lock file into memory. If a full disk has no room for a page of it, the process
+  // ends with SIGBUS.
   writeFileSync(`${draft}-lock`, new Uint8Array(LOCK_BYTES), { mode: PRIVATE_FILE })
   const copy = await openLmdbEngine(draft, MAP_BYTES, { name: file })
   try {
@@ -113,7 +117,10 @@ function compareCounts(original: LmdbEngine, copy: LmdbEngine): void {
 }
 
 export class Compaction {
-  /** A wrapper of the old database that records which keys change. The caller must use it instead of the old one. */
+  /**
+   * A wrapper of the old database that records which keys change. The caller must use it instead of
+   * the old one.
+   */
   readonly source: LmdbEngine
   readonly #file: string
   /** The keys that changed during the copy, each prefixed with the number of its table (space). */
@@ -134,7 +141,8 @@ export class Compaction {
         `it needs ${megabytes(needed)} MB of the disk for a while, and ${megabytes(free)} MB are free`
       )
     this.#file = file
-    // The keys are recorded only after the commit. Otherwise the copy could get the old value, and miss the new one.
+    // The keys are recorded only after the commit. Otherwise the copy could get the old value, and
+    // miss the new one.
     this.source = {
       ...old,
       commit: (changes) => old.commit(changes).finally(() => this.#note(changes)),
@@ -150,7 +158,10 @@ export class Compaction {
     }
   }
 
-  /** Steps 1 and 2 of the list at the top of this file. @throws StorageError COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED */
+  /**
+   * Steps 1 and 2 of the list at the top of this file.
+   * @throws StorageError COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED
+   */
   async copy(): Promise<void> {
     await removeDraft(this.#file)
     try {
@@ -208,7 +219,10 @@ export class Compaction {
   }
 }
 
-/** Sorted keys share the pages that they are written to. Sorting all at once would block the event loop. */
+/**
+ * Sorted keys share the pages that they are written to. Sorting all at once would block the event
+ * loop.
+ */
 function* sortedInRuns(names: Iterable<string>): Generator<string> {
   const run: string[] = []
   for (const name of names) if (run.push(name) === SORTED_KEYS) yield* run.splice(0).sort()

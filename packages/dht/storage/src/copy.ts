@@ -1,12 +1,16 @@
-// The backup format: a snapshot of a live database, as a byte stream that can be sent to another machine.
+// The backup format: a snapshot of a live database, as a byte stream that can be sent to another
+// machine.
 //
-//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the database's id (its actor)
-//   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their salt
+//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the database's id (its
+//                                          actor)
+//   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their
+//                                          salt
 //   a frame without entries                so that a copy that was cut off is noticed
 //
 // The version is 2 if the database has FIELDS_MARK (port.ts).
 //
-// The values keep their checksums, so a value that was damaged at the source is still detected when it is read.
+// The values keep their checksums, so a value that was damaged at the source is still detected when
+// it is read.
 import type { Engine, Snapshot } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES } from './limits.ts'

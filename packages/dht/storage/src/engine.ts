@@ -1,6 +1,7 @@
-// The interface of a storage engine, the layer below storage.ts: ordered maps, and commits that are atomic and durable, one at a time.
-// There are three engines: LMDB, LMDB behind a write-ahead log, and one in memory. Limits, checksums, group commit and scans are in
-// storage.ts, so that all engines share them.
+// The interface of a storage engine, the layer below storage.ts: ordered maps, and commits that are
+// atomic and durable, one at a time. There are three engines: LMDB, LMDB behind a write-ahead log,
+// and one in memory. Limits, checksums, group commit and scans are in storage.ts, so that all
+// engines share them.
 import type { TextSpan } from '@halley/model'
 import { toText } from './keys.ts'
 import type { Change, Entry, Room, Space } from './port.ts'
@@ -24,7 +25,10 @@ export function spanBeyond(span: Span, key: Uint8Array): Span {
 
 /** A point-in-time view of all entries. */
 export interface Snapshot extends Pick<Engine, 'chunk'> {
-  /** Releases it. A snapshot that stays open makes the database grow, because its old pages are kept. May be called again. */
+  /**
+   * Releases it. A snapshot that stays open makes the database grow, because its old pages are
+   * kept. May be called again.
+   */
   close(): void
 }
 
@@ -36,16 +40,18 @@ export interface Engine {
   get(space: Space, key: Uint8Array): Uint8Array | undefined
 
   /**
-   * Applies all changes or none. Resolves when they are durable; they can be read from then on. Rejects with a StorageError DISK_FULL or
-   * WRITE_FAILED; any other error counts as WRITE_FAILED.
+   * Applies all changes or none. Resolves when they are durable; they can be read from then on.
+   * Rejects with a StorageError DISK_FULL or WRITE_FAILED; any other error counts as WRITE_FAILED.
    *
-   * The storage waits for one call before it makes the next. The engine may keep the arrays, because nobody changes them.
+   * The storage waits for one call before it makes the next. The engine may keep the arrays,
+   * because nobody changes them.
    */
   commit(changes: readonly Change[]): Promise<void>
 
   /**
-   * Makes commits possible again after one has failed with WRITE_FAILED. From then on the engine has exactly what it has acknowledged, also
-   * after a restart. Rejects with a StorageError while the disk still fails. Must not be called during a commit.
+   * Makes commits possible again after one has failed with WRITE_FAILED. From then on the engine
+   * has exactly what it has acknowledged, also after a restart. Rejects with a StorageError while
+   * the disk still fails. Must not be called during a commit.
    */
   recover(): Promise<void>
 
@@ -56,7 +62,10 @@ export interface Engine {
    */
   compact?(exclusively: RunExclusive, isClosing: () => boolean): Promise<void>
 
-  /** The first entries within the span, in the order of their keys: at most `entries`, and fewer if they exceed `bytes`. */
+  /**
+   * The first entries within the span, in the order of their keys: at most `entries`, and fewer if
+   * they exceed `bytes`.
+   */
   chunk(space: Space, span: Span, entries: number, bytes: number): Entry[]
 
   /** Opens a snapshot, which later writes do not affect. */

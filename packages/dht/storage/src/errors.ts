@@ -1,4 +1,5 @@
-// The errors of the storage: one class, with a stable code for each kind of failure. Programs and scripts of operators act on the codes.
+// The errors of the storage: one class, with a stable code for each kind of failure. Programs and
+// scripts of operators act on the codes.
 import { CodedError } from '@halley/model'
 
 /** docs/reference/errors.md is generated from this table. */
@@ -99,7 +100,10 @@ export const STORAGE_ERRORS = {
 
 export type StorageErrorCode = keyof typeof STORAGE_ERRORS
 
-/** A failure that comes from outside: bad input, a disk, another process. Our own bugs are assertion errors. */
+/**
+ * A failure that comes from outside: bad input, a disk, another process. Our own bugs are assertion
+ * errors.
+ */
 export class StorageError extends CodedError<StorageErrorCode> {
   override name = 'StorageError'
 }

@@ -1,12 +1,15 @@
-// The format number of a database, which keeps a node from opening data that it cannot read. The number is
-// raised only once the database uses the newer feature.
+// The format number of a database, which keeps a node from opening data that it cannot read. The
+// number is raised only once the database uses the newer feature.
 import { toText } from './keys.ts'
 import type { LmdbEngine } from './lmdb/engine.ts'
 import { type Change, FIELDS_MARK, SHARED_CODE_MARK } from './port.ts'
 
 export const FORMAT = 4
 
-/** Format 3 is format 4 without a write-ahead log, so such a database becomes format 4 when it is opened. */
+/**
+ * Format 3 is format 4 without a write-ahead log, so such a database becomes format 4 when it is
+ * opened.
+ */
 export const FORMAT_WITHOUT_LOG = 3
 
 export const LATEST_FORMAT = 6

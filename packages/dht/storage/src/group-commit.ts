@@ -1,13 +1,16 @@
-// Group commit: writes that arrive while a commit is in progress wait, and share the next commit. A durable commit costs one or two disk
-// syncs, however much it carries.
+// Group commit: writes that arrive while a commit is in progress wait, and share the next commit. A
+// durable commit costs one or two disk syncs, however much it carries.
 //
-// A commit begins a few iterations of the event loop after its first write. In an idle process they take about 10 µs. In a busy one, where
-// the CPU time of commits matters, they take up to GATHER_MS, and bring further writes.
+// A commit begins a few iterations of the event loop after its first write. In an idle process they
+// take about 10 µs. In a busy one, where the CPU time of commits matters, they take up to
+// GATHER_MS, and bring further writes.
 //
-// Full disk. If there is no room for a group, its writes are tried one by one. Small writes and removals may still succeed.
+// Full disk. If there is no room for a group, its writes are tried one by one. Small writes and
+// removals may still succeed.
 //
-// Any other failure stops all writes until `recover` has succeeded. The kernel reports a failed sync only once. A second attempt could
-// succeed although the data is not on the disk, and would acknowledge writes that are lost.
+// Any other failure stops all writes until `recover` has succeeded. The kernel reports a failed
+// sync only once. A second attempt could succeed although the data is not on the disk, and would
+// acknowledge writes that are lost.
 import { steadyMs } from '@halley/clock'
 import type { Engine, RunExclusive } from './engine.ts'
 import { messageOf, StorageError } from './errors.ts'
@@ -21,7 +24,10 @@ interface Waiting {
   readonly reject: (error: StorageError) => void
 }
 
-/** A commit gathers writes for this many iterations of the event loop, but starts no new one after GATHER_MS. */
+/**
+ * A commit gathers writes for this many iterations of the event loop, but starts no new one after
+ * GATHER_MS.
+ */
 const GATHER_ITERATIONS = 4
 const GATHER_MS = 2
 
@@ -97,7 +103,10 @@ export function createGroupCommit(engine: Engine) {
     })
 
   return {
-    /** Commits a batch of `bytes` bytes, which was checked and has its checksums. Resolves when it is durable, and rejects if it is not written. */
+    /**
+     * Commits a batch of `bytes` bytes, which was checked and has its checksums. Resolves when it
+     * is durable, and rejects if it is not written.
+     */
     write(changes: readonly Change[], bytes: number): Promise<void> {
       if (broken !== undefined) return Promise.reject(broken)
       if (waitingBytes + bytes > QUEUE_MAX_BYTES) return Promise.reject(queueFull(waitingBytes))

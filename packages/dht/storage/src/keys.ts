@@ -1,5 +1,6 @@
-// Converts between the two forms of a key: bytes, and Latin-1 text with one character for each byte. Both sort in the same order.
-// Text is immutable, so it needs no copy, and it can be a key of a Map. Changes therefore carry their keys as text on their way to the disk.
+// Converts between the two forms of a key: bytes, and Latin-1 text with one character for each
+// byte. Both sort in the same order. Text is immutable, so it needs no copy, and it can be a key of
+// a Map. Changes therefore carry their keys as text on their way to the disk.
 import type { Change } from './port.ts'
 
 export function toText(key: Change['key']): string {

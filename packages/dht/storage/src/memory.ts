@@ -1,9 +1,12 @@
-// A storage in memory, for tests. It has the same limits, checksums and group commit as the storage on a disk, and a test can make it fail:
+// A storage in memory, for tests. It has the same limits, checksums and group commit as the storage
+// on a disk, and a test can make it fail:
 //
 //   const disk = createMemoryDisk()
 //   const storage = createMemoryStorage({ disk })
-//   storage.faults.failCommit(2)                 // the second commit from now fails, as on a full disk
-//   storage.faults.holdSyncs()                   // commits wait: nothing is durable or acknowledged
+//   storage.faults.failCommit(2)                 // the second commit from now fails, as on a full
+//                                                disk
+//   storage.faults.holdSyncs()                   // commits wait: nothing is durable or
+//                                                acknowledged
 //   storage.crash()                              // a power cut: what was not acknowledged is lost
 //   const again = createMemoryStorage({ disk })  // the same node after a restart
 import { SortedMap, sha256 } from '@halley/model'
@@ -41,7 +44,10 @@ export interface MemoryFaults {
 
 export interface MemoryStorage extends Storage {
   readonly faults: MemoryFaults
-  /** A power cut. Writes that were not acknowledged are lost, and their promises never settle. Every later call fails with CLOSED. */
+  /**
+   * A power cut. Writes that were not acknowledged are lost, and their promises never settle. Every
+   * later call fails with CLOSED.
+   */
   crash(): MemoryDisk
 }
 

@@ -1,16 +1,19 @@
-// Opens the storage in a data folder. It makes these checks in order, and stops at the first failure:
+// Opens the storage in a data folder. It makes these checks in order, and stops at the first
+// failure:
 //
 //   1. The folder exists, and this user may read and write it. It is created if it does not exist.
 //   2. No other process uses the folder.
 //   3. The database file is complete and undamaged, and has a format that this version knows.
 //   4. The database belongs to this node.
-//   5. The write-ahead log belongs to the database. Commits that only the log has, as after a crash, are replayed.
+//   5. The write-ahead log belongs to the database. Commits that only the log has, as after a
+//      crash, are replayed.
 //   6. If the database is a backup or a copy of its node's file, `whenCopied` prepares it.
 //
-// A new database is created under another name, and renamed when it is complete. So after a power cut there is either a complete database
-// or none.
+// A new database is created under another name, and renamed when it is complete. So after a power
+// cut there is either a complete database or none.
 //
-// Each database has a random id, called its actor, from which the ids of the node's writes are derived.
+// Each database has a random id, called its actor, from which the ids of the node's writes are
+// derived.
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -37,23 +40,44 @@ const LOG_FILE = 'halley.log'
 export interface LmdbOptions {
   /** The data folder. It is created if it does not exist. */
   readonly folder: string
-  /** The node's id. A folder that belongs to another node is refused. One that names no node belongs to this node from then on. */
+  /**
+   * The node's id. A folder that belongs to another node is refused. One that names no node belongs
+   * to this node from then on.
+   */
   readonly nodeId?: string
-  /** The address space for the database at the beginning, in bytes. It grows when necessary. Default: 64 MiB. */
+  /**
+   * The address space for the database at the beginning, in bytes. It grows when necessary.
+   * Default: 64 MiB.
+   */
   readonly mapSizeBytes?: number
-  /** Whether to rename a damaged database and begin an empty one, which has a new actor. Default: no, a damaged database is refused. */
+  /**
+   * Whether to rename a damaged database and begin an empty one, which has a new actor. Default:
+   * no, a damaged database is refused.
+   */
   readonly replaceDamaged?: boolean
-  /** Keys in the table `meta` that the node cannot do without. If one of their values is damaged, the whole database counts as damaged. */
+  /**
+   * Keys in the table `meta` that the node cannot do without. If one of their values is damaged,
+   * the whole database counts as damaged.
+   */
   readonly vital?: readonly Uint8Array[]
-  /** Whether to replace the database by a copy without free pages, which gives their space back to the disk. Default: no. */
+  /**
+   * Whether to replace the database by a copy without free pages, which gives their space back to
+   * the disk. Default: no.
+   */
   readonly compact?: boolean
-  /** Whether to check all pages of the database even if the file is larger than 256 MiB. Default: no. */
+  /**
+   * Whether to check all pages of the database even if the file is larger than 256 MiB. Default:
+   * no.
+   */
   readonly walk?: boolean
-  /** Whether the caller has opened this very file before, so that its pages need no check. Default: no. */
+  /**
+   * Whether the caller has opened this very file before, so that its pages need no check. Default:
+   * no.
+   */
   readonly isChecked?: boolean
   /**
-   * Called before `nodeId` first uses a database that is a backup or a copy of the file (see folder/stamp.ts). If the process ends before
-   * this resolves, the next start calls it again.
+   * Called before `nodeId` first uses a database that is a backup or a copy of the file (see
+   * folder/stamp.ts). If the process ends before this resolves, the next start calls it again.
    */
   readonly whenCopied?: (storage: Storage, isBackup: boolean) => Promise<void>
 }
@@ -157,7 +181,10 @@ async function moveAside(file: string): Promise<void> {
   await removeFile(`${file}-lock`)
 }
 
-/** Creates an empty database. If the folder has a log, its database was renamed or lost, which counts as damage. */
+/**
+ * Creates an empty database. If the folder has a log, its database was renamed or lost, which
+ * counts as damage.
+ */
 async function create(options: LmdbOptions, file: string): Promise<void> {
   const { folder, mapSizeBytes = MAP_BYTES, replaceDamaged = false } = options
   const log = join(folder, LOG_FILE)
@@ -171,8 +198,10 @@ async function create(options: LmdbOptions, file: string): Promise<void> {
 }
 
 /**
- * Creates a data folder from the bytes of `Storage.copy`. It belongs to the first node that opens it.
- * @throws StorageError DAMAGED if bytes are missing or wrong, and then there is no database; or NEWER_FORMAT, or as openLmdbStorage
+ * Creates a data folder from the bytes of `Storage.copy`. It belongs to the first node that opens
+ * it.
+ * @throws StorageError DAMAGED if bytes are missing or wrong, and then there is no database; or
+ *   NEWER_FORMAT, or as openLmdbStorage
  */
 export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
   prepareFolder(folder)
@@ -237,7 +266,8 @@ async function checkNodeId(
   if (expected === undefined) return
   const owner = engine.notes.get('owner')
   if (owner === undefined) {
-    // A database that has entries but names no node is a backup, whichever version of Halley made it.
+    // A database that has entries but names no node is a backup, whichever version of Halley made
+    // it.
     if (SPACES.some((space) => engine.count(space) > 0)) await stampAsBackup(engine)
     await engine.notes.set('owner', expected)
   } else if (owner !== expected) {

@@ -1,5 +1,6 @@
-// Makes the disk read-only several times, and prints the results as JSON. A limit of 0 on the size of files stands in for that: it refuses
-// every write, also those of LMDB. Usage: node broken-child.ts FOLDER
+// Makes the disk read-only several times, and prints the results as JSON. A limit of 0 on the size
+// of files stands in for that: it refuses every write, also those of LMDB. Usage: node
+// broken-child.ts FOLDER
 import { execFileSync } from 'node:child_process'
 import { openLmdbStorage } from '../src/open.ts'
 import { bytes, put, scanned, text } from './words.ts'

@@ -1,4 +1,5 @@
-// Compaction, when a folder is opened and while it is used: the file shrinks, and nothing else changes.
+// Compaction, when a folder is opened and while it is used: the file shrinks, and nothing else
+// changes.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { cpSync, existsSync, readdirSync, renameSync, statSync, truncateSync } from 'node:fs'
@@ -280,8 +281,8 @@ describe('a bad copy does not replace the database', { skip: process.platform ==
 })
 
 /**
- * All keys that are never overwritten are as before, and all others as they were acknowledged last, or as they were written last, which may
- * have been durable just before its acknowledgement.
+ * All keys that are never overwritten are as before, and all others as they were acknowledged last,
+ * or as they were written last, which may have been durable just before its acknowledgement.
  */
 function check(
   storage: Storage,

@@ -332,7 +332,8 @@ export function testConformance(implementation: Implementation): void {
       [put('a', '4'), put('b', '4'), put('c', '4')]
     ]
 
-    // For n = 1, 2, 3 … until no write is left to fail: whatever is there is what the acknowledged ones wrote.
+    // For n = 1, 2, 3 … until no write is left to fail: whatever is there is what the acknowledged
+    // ones wrote.
     for (let n = 1; n <= script.length + 1; n++) {
       check(
         `the ${n}. commit fails: its batch leaves nothing, the others everything`,

@@ -1,5 +1,5 @@
-// Everything that can be wrong with a data folder leads to a typed error. LMDB itself would end the process when it opens some of these
-// files.
+// Everything that can be wrong with a data folder leads to a typed error. LMDB itself would end the
+// process when it opens some of these files.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import {

@@ -1,4 +1,5 @@
-// Fills the space that it is given, and prints the results as JSON. Usage: node full-child.ts FOLDER
+// Fills the space that it is given, and prints the results as JSON. Usage: node full-child.ts
+// FOLDER
 import { openLmdbStorage } from '../src/open.ts'
 import type { Change } from '../src/port.ts'
 import { bytes, put, remove } from './words.ts'

@@ -1,6 +1,7 @@
-// A full disk: writes are refused with DISK_FULL and leave nothing, keys can still be removed, which makes room, and nothing that was
-// stored is lost. The shell's limit on the size of files stands in for a full disk. It has the same effect: an incomplete write, then an
-// error. With HALLEY_FULL the test uses a small file system instead.
+// A full disk: writes are refused with DISK_FULL and leave nothing, keys can still be removed,
+// which makes room, and nothing that was stored is lost. The shell's limit on the size of files
+// stands in for a full disk. It has the same effect: an incomplete write, then an error. With
+// HALLEY_FULL the test uses a small file system instead.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
-// Opens a folder, prints the result, and holds the folder until its input ends. With --expose-gc, each line of input makes it collect
-// garbage and say so. Usage: node [--expose-gc] hold-child.ts FOLDER
+// Opens a folder, prints the result, and holds the folder until its input ends. With --expose-gc,
+// each line of input makes it collect garbage and say so. Usage: node [--expose-gc] hold-child.ts
+// FOLDER
 import { setTimeout as wait } from 'node:timers/promises'
 import { StorageError } from '../src/errors.ts'
 import { openLmdbStorage } from '../src/open.ts'

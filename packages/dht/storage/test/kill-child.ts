@@ -1,6 +1,6 @@
-// Writes until it is killed. Batch `i` puts one value under the same key into all spaces, and its number is printed when it is
-// acknowledged. Several batches are in progress at any time, so a kill interrupts commits in all stages. Usage: node kill-child.ts FOLDER
-// FIRST [compact]
+// Writes until it is killed. Batch `i` puts one value under the same key into all spaces, and its
+// number is printed when it is acknowledged. Several batches are in progress at any time, so a kill
+// interrupts commits in all stages. Usage: node kill-child.ts FOLDER FIRST [compact]
 import { writeSync } from 'node:fs'
 import { openLmdbStorage } from '../src/open.ts'
 import { SPACES } from '../src/port.ts'

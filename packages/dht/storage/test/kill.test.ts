@@ -1,5 +1,5 @@
-// `kill -9` at random moments, again and again on one folder, also while it is compacted: every acknowledged batch is there, and no batch is
-// there only in part.
+// `kill -9` at random moments, again and again on one folder, also while it is compacted: every
+// acknowledged batch is there, and no batch is there only in part.
 // HALLEY_KILLS sets the number of rounds.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -18,7 +18,8 @@ it(`${ROUNDS} kills lose nothing that was acknowledged and tear no batch`, () =>
     let actor: string | undefined
     let first = 0
     for (let round = 0; round < ROUNDS; round++) {
-      // Not the same moment twice, and reproducible: the number of acknowledgements after which the kill is sent.
+      // Not the same moment twice, and reproducible: the number of acknowledgements after which the
+      // kill is sent.
       const acks = 1 + ((round * 2_654_435_761) % 397)
       const mode = round % 2 === 0 ? 'write' : 'compact'
       for (const i of await writeUntilKilled(folder, first, acks, mode)) acknowledged.add(i)

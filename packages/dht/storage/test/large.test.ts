@@ -1,4 +1,5 @@
-// What a large database needs: read-ahead only where it helps, a warm page cache, and a start and a compaction that let the event loop run.
+// What a large database needs: read-ahead only where it helps, a warm page cache, and a start and a
+// compaction that let the event loop run.
 import assert from 'node:assert/strict'
 import { readFileSync, truncateSync } from 'node:fs'
 import { open } from 'node:fs/promises'
@@ -28,7 +29,10 @@ async function filled(t: TestContext, values: number, valueBytes: number) {
   return { folder, file: join(folder, 'halley.mdb') }
 }
 
-/** For each map of the file, whether the kernel reads ahead. It marks the others with `rr`, for random reads. */
+/**
+ * For each map of the file, whether the kernel reads ahead. It marks the others with `rr`, for
+ * random reads.
+ */
 function readsAhead(file: string): boolean[] {
   const maps = readFileSync('/proc/self/smaps', 'utf8').split(`${file}\n`).slice(1)
   return maps.map((map) => !/^VmFlags:.*$/m.exec(map)?.[0].includes(' rr'))

@@ -1,4 +1,5 @@
-// The parts of lmdb-js without types or documentation that the storage uses. Its version is pinned (test/architecture/pins.test.ts).
+// The parts of lmdb-js without types or documentation that the storage uses. Its version is pinned
+// (test/architecture/pins.test.ts).
 import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

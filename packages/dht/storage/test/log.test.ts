@@ -1,4 +1,5 @@
-// The log that a killed process leaves: it is replayed, or it is incomplete, damaged, missing, or belongs to another database.
+// The log that a killed process leaves: it is replayed, or it is incomplete, damaged, missing, or
+// belongs to another database.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,7 +17,10 @@ function inFolder(body: (folder: string) => Promise<void>): Promise<void> {
   return withFolder((parent) => body(join(parent, 'node')))
 }
 
-/** A folder whose log has frames for the keys a to e, of which the database has none; as a killed process leaves it. */
+/**
+ * A folder whose log has frames for the keys a to e, of which the database has none; as a killed
+ * process leaves it.
+ */
 async function killed(folder: string): Promise<string> {
   const storage = await withLog(await openLmdbStorage({ folder }), folder)
   for (const key of 'abcde')

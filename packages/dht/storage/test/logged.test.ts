@@ -1,4 +1,5 @@
-// The engine with a log: the conformance suite, random writes and kills compared with a model, and disks that fail.
+// The engine with a log: the conformance suite, random writes and kills compared with a model, and
+// disks that fail.
 import assert from 'node:assert/strict'
 import fs, { existsSync, mkdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
@@ -38,7 +39,10 @@ async function openEngine(folder: string): Promise<Engine> {
 
 testConformance(onDisk('log', openEngine, withLog))
 
-/** From now on, writes to files other than those of LMDB fail if `fails` says so, but the disk has them all the same. */
+/**
+ * From now on, writes to files other than those of LMDB fail if `fails` says so, but the disk has
+ * them all the same.
+ */
 async function failingDisk(t: TestContext): Promise<{ fails: boolean }> {
   const disk = { fails: false }
   const file = await open(import.meta.filename)
@@ -82,7 +86,10 @@ describe('the log under random writes, checkpoints, failures and kills', () => {
     )
 })
 
-/** Commits, great commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared with a model after each. */
+/**
+ * Commits, great commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared
+ * with a model after each.
+ */
 async function live(
   seed: number,
   first: string,

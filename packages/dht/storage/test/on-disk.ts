@@ -1,4 +1,5 @@
-// An engine with real files, as the conformance suite needs it: in a folder of its own, and with commits that fail on request.
+// An engine with real files, as the conformance suite needs it: in a folder of its own, and with
+// commits that fail on request.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,6 +1,7 @@
-// Lets the disk become full between acknowledgements and the checkpoint, several times, and prints the results as JSON. A limit on the size
-// of files stands in for a full disk. If LMDB reached the limit during a commit, the process would end or the checkpoint would fail, and
-// the log would be left. Usage: node pending-child.ts FOLDER
+// Lets the disk become full between acknowledgements and the checkpoint, several times, and prints
+// the results as JSON. A limit on the size of files stands in for a full disk. If LMDB reached the
+// limit during a commit, the process would end or the checkpoint would fail, and the log would be
+// left. Usage: node pending-child.ts FOLDER
 import { execFileSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -24,7 +25,9 @@ function below(n: number): number {
   return state % n
 }
 
-/** Records small and large over many keys, with an entry of the index each; one in six is removed. */
+/**
+ * Records small and large over many keys, with an entry of the index each; one in six is removed.
+ */
 function drawn(keys: number, greatest: number): Change[] {
   const key = `${below(keys) * 7_919}`.padStart(9, '0')
   const length = below(6) === 0 ? 0 : 1 + below(greatest)

@@ -1,5 +1,6 @@
-// Fills the disk several times, and prints the results as JSON. A limit on the size of files stands in for a full disk: it refuses only
-// what would make the file longer. Usage: node room-child.ts FOLDER
+// Fills the disk several times, and prints the results as JSON. A limit on the size of files stands
+// in for a full disk: it refuses only what would make the file longer. Usage: node room-child.ts
+// FOLDER
 import { execFileSync } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'

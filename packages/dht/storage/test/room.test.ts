@@ -1,5 +1,5 @@
-// A disk that is full or read-only for a while, again and again. The process must survive, write again when the disk does, and keep
-// everything that it has acknowledged.
+// A disk that is full or read-only for a while, again and again. The process must survive, write
+// again when the disk does, and keep everything that it has acknowledged.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// How other systems differ, imitated on this one: larger pages, drives that keep a commit in their cache, other numbers of errors.
+// How other systems differ, imitated on this one: larger pages, drives that keep a commit in their
+// cache, other numbers of errors.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'

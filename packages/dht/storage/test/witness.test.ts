@@ -1,4 +1,5 @@
-// The witness tells a database that was overwritten with an older copy from one that was only touched, or that has crashed.
+// The witness tells a database that was overwritten with an older copy from one that was only
+// touched, or that has crashed.
 import assert from 'node:assert/strict'
 import {
   chmodSync,

@@ -1,5 +1,6 @@
-// Adds the user's credentials to the client's requests: a signature (a "proof", see user.ts) or a JWT. It sends the requests for one key in the
-// order in which they were made. The methods for objects (key-space.ts) and for classes (instances.ts) share this.
+// Adds the user's credentials to the client's requests: a signature (a "proof", see user.ts) or a
+// JWT. It sends the requests for one key in the order in which they were made. The methods for
+// objects (key-space.ts) and for classes (instances.ts) share this.
 import { steadyMs } from '@halley/clock'
 import {
   type HttpRequest,
@@ -22,13 +23,16 @@ import {
 } from './user.ts'
 import { Watch, type Watched } from './watch.ts'
 
-/** In milliseconds: the longest that nodes wait for a later reply, and a margin in which they answer once the wait is over. */
+/**
+ * In milliseconds: the longest that nodes wait for a later reply, and a margin in which they answer
+ * once the wait is over.
+ */
 const LONGEST_WAIT_MS = 600_000
 const WAIT_MARGIN_MS = 10_000
 
 /**
- * A node that reports no cluster name is asked again after this many milliseconds, because it may just have
- * started.
+ * A node that reports no cluster name is asked again after this many milliseconds, because it may
+ * just have started.
  */
 const UNNAMED_MS = 60_000
 
@@ -60,7 +64,10 @@ export class Caller {
     this.#jwts = Jwts.of(init.jwt)
   }
 
-  /** Starts a watch. It continues at another node if its node fails, and ends when the signal is aborted or the client is closed. */
+  /**
+   * Starts a watch. It continues at another node if its node fails, and ends when the signal is
+   * aborted or the client is closed.
+   */
   watch<State extends { readonly error?: HalleyError }>(watched: Watched<State>): States<State> {
     return new Watch(watched, {
       ask: async (http, signed, terms) => foundOrNot(await this.#askSigned(http, signed, terms)),
@@ -119,7 +126,10 @@ export class Caller {
     }
   }
 
-  /** A timeout for a request with `wait`. The node normally ends the wait; this aborts the request a little later if the node does not. */
+  /**
+   * A timeout for a request with `wait`. The node normally ends the wait; this aborts the request a
+   * little later if the node does not.
+   */
   #limitWait(http: HttpRequest, { wait, signal }: RequestOptions) {
     const [, count, unit] = /^(\d+)(ms|s|m|)$/.exec(String(wait)) ?? []
     const waitMs = Number(count ?? Infinity) * (unit === 'm' ? 60_000 : unit === 's' ? 1_000 : 1)
@@ -153,7 +163,10 @@ export class Caller {
     return this.#send(http, signed.key, sign(), terms, leftMs)
   }
 
-  /** If the JWT has expired, the request is sent once more with a fresh one, unless that is another user's. */
+  /**
+   * If the JWT has expired, the request is sent once more with a fresh one, unless that is another
+   * user's.
+   */
   async #askWithJwt(
     jwts: Jwts,
     http: HttpRequest,
@@ -172,7 +185,10 @@ export class Caller {
     return this.#send(http, key, headersOf(fresh), terms, leftMs)
   }
 
-  /** Signing and getting a JWT take varying times, so a request waits until earlier ones for its key are sent. Calls are ordered by turns.ts. */
+  /**
+   * Signing and getting a JWT take varying times, so a request waits until earlier ones for its key
+   * are sent. Calls are ordered by turns.ts.
+   */
   async #send(
     http: HttpRequest,
     key: string,
@@ -191,7 +207,9 @@ export class Caller {
     return this.#init.connection.ask({ ...http, headers }, { ...terms, timeoutMs: leftMs() })
   }
 
-  /** The cluster names to sign for (the claim `aud`). Undefined if the node has only just started. */
+  /**
+   * The cluster names to sign for (the claim `aud`). Undefined if the node has only just started.
+   */
   #namesOfCluster(): Promise<Claims['aud']> {
     if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs)
       return this.#audience.names
@@ -214,7 +232,10 @@ export class Caller {
   }
 }
 
-/** Returns a function that tells how many milliseconds a request has left. A call's time starts again whenever a call in its queue has run. */
+/**
+ * Returns a function that tells how many milliseconds a request has left. A call's time starts
+ * again whenever a call in its queue has run.
+ */
 function countdown({ timeoutMs, turn }: RequestOptions): () => number {
   const startMs = steadyMs()
   return () => Math.max(startMs, turn?.queue.progressMs ?? startMs) + timeoutMs - steadyMs()

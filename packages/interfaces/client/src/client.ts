@@ -1,4 +1,5 @@
-// The Halley client for web pages and other programs. It offers the methods of a node over a connection to a gateway.
+// The Halley client for web pages and other programs. It offers the methods of a node over a
+// connection to a gateway.
 //
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
@@ -25,19 +26,31 @@ import { fromJson, type Value } from './values.ts'
 
 export interface ClientOptions {
   /**
-   * Address of a node, such as `https://node1.example:7070` or `https://example.com/halley`, or a list. If one fails, another is asked.
-   * Default: the address that the client was loaded from, or else `http://127.0.0.1:7070`.
+   * Address of a node, such as `https://node1.example:7070` or `https://example.com/halley`, or a
+   * list. If one fails, another is asked. Default: the address that the client was loaded from, or
+   * else `http://127.0.0.1:7070`.
    */
   readonly nodes?: string | readonly string[]
   /** Access token, if the nodes require one. A token in a page is visible to all its visitors. */
   readonly token?: string
-  /** Signs all requests, so that handlers know who is calling: see `createUser`. Default: nobody. */
+  /**
+   * Signs all requests, so that handlers know who is calling: see `createUser`. Default: nobody.
+   */
   readonly user?: User
-  /** Instead of `user`: the JWT of an [identity provider](../build/client.md#signing-in), or a function that returns a fresh one. Default: none. */
+  /**
+   * Instead of `user`: the JWT of an [identity provider](../build/client.md#signing-in), or a
+   * function that returns a fresh one. Default: none.
+   */
   readonly jwt?: JwtSource
-  /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node reports. */
+  /**
+   * Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a
+   * node reports.
+   */
   readonly cluster?: string
-  /** Keeps what was seen of [owned keys](../build/owned.md), such as `localStorage`. Default: it is forgotten when the program ends. */
+  /**
+   * Keeps what was seen of [owned keys](../build/owned.md), such as `localStorage`. Default: it is
+   * forgotten when the program ends.
+   */
   readonly memory?: Memory
   /** Milliseconds for a request, with all its attempts. Default: 10,000. */
   readonly timeoutMs?: number
@@ -55,7 +68,8 @@ const OPTION_NAMES: OptionNames<ClientOptions> = {
 
 /**
  * Creates a [client](../build/client.md) of the nodes in `nodes`.
- * @throws HalleyError REQUEST_INVALID for an unknown option, or if an entry of `nodes` is not an address
+ * @throws HalleyError REQUEST_INVALID for an unknown option, or if an entry of `nodes` is not an
+ *   address
  */
 export function createClient(options: ClientOptions = {}): Client {
   refuseUnknown('createClient', options, OPTION_NAMES)
@@ -70,7 +84,10 @@ export interface Identity {
 }
 
 export class Client extends KeySpace {
-  /** The client's methods for [ordered objects](../build/ordered.md). Each call takes effect once, and is retried after any failure of a node. */
+  /**
+   * The client's methods for [ordered objects](../build/ordered.md). Each call takes effect once,
+   * and is retried after any failure of a node.
+   */
   readonly ordered: KeySpace
   /** [Owned keys](../build/owned.md), whose entries the client signs and verifies. */
   readonly owned: OwnedKeys
@@ -96,8 +113,9 @@ export class Client extends KeySpace {
       throw new HalleyError('REQUEST_INVALID', 'a client needs the address of a node')
     if (user !== undefined && jwt !== undefined)
       throw new HalleyError('REQUEST_INVALID', 'a client has a `user` or a `jwt`, not both')
-    // `connection` asks one node at a time, and the next if that fails. `hedging` also asks the next while the first is slow, which is safe only for
-    // requests that take effect once wherever they arrive. Owned keys use `oneForEach` to compare what several nodes show.
+    // `connection` asks one node at a time, and the next if that fails. `hedging` also asks the
+    // next while the first is slow, which is safe only for requests that take effect once wherever
+    // they arrive. Owned keys use `oneForEach` to compare what several nodes show.
     const connection = new Connection(addresses, token)
     const oneForEach = addresses.map((address) => new Connection([address], token))
     const hedging = new Hedging(oneForEach, timeoutMs)
@@ -107,7 +125,8 @@ export class Client extends KeySpace {
     this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
     const sourceAt = (node: Transport) => gatewaySource(node, timeoutMs, closing.signal)
     const distinct = oneForEach.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
-    // Rotate the list to start at the randomly preferred node, so that clients spread over the nodes.
+    // Rotate the list to start at the randomly preferred node, so that clients spread over the
+    // nodes.
     distinct.push(...distinct.splice(0, hedging.preferred))
     this.owned = new OwnedKeys(
       sourceAt(connection),
@@ -127,25 +146,27 @@ export class Client extends KeySpace {
   }
 
   /**
-   * An instance of a class, whose methods are called as in `await client.object<Seats>('seats', 'concert-7').book(12)`, and watched as in
-   * `seats.free.watch()`. This sends nothing yet. A call is retried after any failure of a node, but not after an error of its method. The
-   * client's calls on one instance run in the order in which they were made.
+   * An instance of a class, whose methods are called as in `await client.object<Seats>('seats',
+   * 'concert-7').book(12)`, and watched as in `seats.free.watch()`. This sends nothing yet. A call
+   * is retried after any failure of a node, but not after an error of its method. The client's
+   * calls on one instance run in the order in which they were made.
    */
   object<T = AnyClass>(name: string, id: string, options: ObjectOptions = {}): Remote<T> {
     return this.#instances.object(name, id, options)
   }
 
   /**
-   * The [query functions](../build/indexes.md) of a class, which are called as in `await client.queries<typeof Lot>('lot').endingSoon()`,
-   * and watched like methods. This sends nothing yet.
+   * The [query functions](../build/indexes.md) of a class, which are called as in `await
+   * client.queries<typeof Lot>('lot').endingSoon()`, and watched like methods. This sends nothing
+   * yet.
    */
   queries<Class = AnyQueries>(name: string, options: QueryOptions = {}): RemoteQueries<Class> {
     return this.#instances.queries(name, options)
   }
 
   /**
-   * Joins a [room](../build/rooms.md): an instance of a class that extends `Room`. After a failure it joins again, at any node, and says
-   * that events may have been missed.
+   * Joins a [room](../build/rooms.md): an instance of a class that extends `Room`. After a failure
+   * it joins again, at any node, and says that events may have been missed.
    * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE, if the presence or an argument is
    */
   room<T = AnyClass>(name: string, id: string, options: RoomOptions<T> = {}): RoomHandle<T> {
@@ -153,8 +174,9 @@ export class Client extends KeySpace {
   }
 
   /**
-   * A run of a [workflow](../build/runs.md), as in `await client.workflow<typeof fulfil>('fulfil', 'order-7').run(7)`. This sends nothing yet.
-   * Its `result` and `watch` continue through failures of nodes and of the network, until the `signal` aborts.
+   * A run of a [workflow](../build/runs.md), as in `await client.workflow<typeof fulfil>('fulfil',
+   * 'order-7').run(7)`. This sends nothing yet. Its `result` and `watch` continue through failures
+   * of nodes and of the network, until the `signal` aborts.
    */
   workflow<W extends Workflow = AnyWorkflow>(
     name: string,
@@ -170,7 +192,8 @@ export class Client extends KeySpace {
   }
 
   /**
-   * Who the client's requests come from, as methods see it in `comet.caller`. Without a user, the result is empty.
+   * Who the client's requests come from, as methods see it in `comet.caller`. Without a user, the
+   * result is empty.
    * @throws HalleyError JWT_INVALID, JWT_EXPIRED
    */
   async whoami(): Promise<Identity> {
@@ -185,12 +208,18 @@ export class Client extends KeySpace {
       : {}
   }
 
-  /** Calls the listener when the function `jwt` begins to name another user, or none. Returns a function that removes it. */
+  /**
+   * Calls the listener when the function `jwt` begins to name another user, or none. Returns a
+   * function that removes it.
+   */
   onUser(listener: () => void): () => void {
     return this.#jwts?.follow(listener) ?? (() => {})
   }
 
-  /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */
+  /**
+   * Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if
+   * they were sent.
+   */
   close(): void {
     this.#closing.abort()
     for (const connection of this.#connections) connection.close()
@@ -198,8 +227,9 @@ export class Client extends KeySpace {
 }
 
 /**
- * The default address of the node: where this module was loaded from. A node serves it as client.js, perhaps under the path prefix of a proxy. If
- * the module is part of an application's bundle, only the origin is used, because that path says nothing about the node.
+ * The default address of the node: where this module was loaded from. A node serves it as
+ * client.js, perhaps under the path prefix of a proxy. If the module is part of an application's
+ * bundle, only the origin is used, because that path says nothing about the node.
  */
 function ownServer(): string {
   const url = URL.parse(import.meta.url)

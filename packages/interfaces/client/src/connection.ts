@@ -1,13 +1,16 @@
-// Sends requests to a node over a WebSocket (link.ts), and retries them. If the node fails, the next one that is known is asked.
+// Sends requests to a node over a WebSocket (link.ts), and retries them. If the node fails, the
+// next one that is known is asked.
 //
 //   waiting ──── connection open ───▶ sent ──── answer ───▶ done
 //      ▲                               │
 //      └── not begun, or safe to retry ┴── connection lost, or a transient error
 //
-// A retry is safe if the request is idempotent, or if every attempt has carried its id: the nodes then give it at most one
-// effect (packages/dht/request-path/src/request/receipts.ts). Any other request whose answer is lost ends with TIMEOUT.
+// A retry is safe if the request is idempotent, or if every attempt has carried its id: the nodes
+// then give it at most one effect (packages/dht/request-path/src/request/receipts.ts). Any other
+// request whose answer is lost ends with TIMEOUT.
 //
-// A lost connection does not tell whether a request has run. If an attempt may have run, the error has `outcome: 'unknown'`.
+// A lost connection does not tell whether a request has run. If an attempt may have run, the error
+// has `outcome: 'unknown'`.
 
 import { steadyMs } from '@halley/clock'
 import { backoffMs, causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
@@ -49,7 +52,10 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart' | 'isW
   readonly onBusy?: (error: HalleyError) => void
   /** The request is idempotent. */
   readonly isRepeatable: boolean
-  /** The request's content serves as its id, as a signed entry does. Its failures are handled like those of a request with an idempotency key. */
+  /**
+   * The request's content serves as its id, as a signed entry does. Its failures are handled like
+   * those of a request with an idempotency key.
+   */
   readonly isOwnId?: boolean
   /** The caller retries, so the first failure ends the request. */
   readonly isSentOnce?: boolean
@@ -57,7 +63,9 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart' | 'isW
   readonly isUnhedged?: boolean
   /** The id by which nodes recognize a retry. */
   readonly idempotencyKey?: string | undefined
-  /** Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout. */
+  /**
+   * Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout.
+   */
   readonly timeoutMs: number
   /** How long the node waits for a later reply. */
   readonly wait?: string | number | undefined
@@ -87,7 +95,10 @@ interface Request extends RequestOptions, LinkRequestOptions {
   attempts: number
   /** When it may be sent again. */
   nextMs: number
-  /** When the last attempt was sent. Once an attempt may have been executed, this stays at that attempt's time. */
+  /**
+   * When the last attempt was sent. Once an attempt may have been executed, this stays at that
+   * attempt's time.
+   */
   sentMs: number
   /** An earlier attempt may have been executed. */
   mayHaveRun: boolean
@@ -100,16 +111,21 @@ interface Request extends RequestOptions, LinkRequestOptions {
 /** The errors with which a node refuses the connection itself, before it reads any request. */
 const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
 
-/** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
+/**
+ * Requests in flight at once, not counting those that wait for a later reply. The others wait here.
+ */
 const MAX_IN_FLIGHT = 256
 
 /**
- * Watches that are sent and have had no answer yet. The others wait here, and requests overtake them.
- * Thousands at once would stall the node until it counts as silent.
+ * Watches that are sent and have had no answer yet. The others wait here, and requests overtake
+ * them. Thousands at once would stall the node until it counts as silent.
  */
 const MAX_STARTING = 256
 
-/** Pauses between connections stop growing after this many rounds, at about 400 ms. With longer ones, calls miss a node's return. */
+/**
+ * Pauses between connections stop growing after this many rounds, at about 400 ms. With longer
+ * ones, calls miss a node's return.
+ */
 const BACKOFF_ROUNDS = 3
 
 export class Connection implements Transport {
@@ -125,7 +141,10 @@ export class Connection implements Transport {
   #at: number
   /** Consecutive failed connections. */
   #failures = 0
-  /** No connection is opened before this time. Like `nextMs`, `sentMs` and `endMs` of a request, it is a reading of the monotonic clock. */
+  /**
+   * No connection is opened before this time. Like `nextMs`, `sentMs` and `endMs` of a request, it
+   * is a reading of the monotonic clock.
+   */
   #connectMs = 0
   #lastError: HalleyError | undefined
   readonly #diagnosis = new Diagnosis()
@@ -259,11 +278,15 @@ export class Connection implements Transport {
     this.#sendWaiting(steadyMs())
   }
 
-  /** Handles an error response: retries the request, fails it as being in doubt (it may have taken effect), or passes the response on. */
+  /**
+   * Handles an error response: retries the request, fails it as being in doubt (it may have taken
+   * effect), or passes the response on.
+   */
   #failed(link: Link<Request>, request: Request, reply: Reply): void {
     const error = errorOf(reply)
     const { code } = error
-    // `effectOf` says what the attempt has done: `unknown` is perhaps everything. With `value`, no handler has changed anything, but a plain write may appear.
+    // `effectOf` says what the attempt has done: `unknown` is perhaps everything. With `value`, no
+    // handler has changed anything, but a plain write may appear.
     const isOverloaded = causeOf(error) === 'load'
     const isUndecided = effectOf(error) === 'unknown'
     const hasId = request.idempotencyKey !== undefined || request.isOwnId === true
@@ -271,7 +294,8 @@ export class Connection implements Transport {
     const isTransient = !isOverloaded && retryOf(error) === 'now' && !(hasId && isRemembered(error))
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isOverloaded || (isTransient && isSafeToRetry(request))) {
-      // An overloaded node has done nothing. After any other error, an attempt without an id always counts as one that may have run.
+      // An overloaded node has done nothing. After any other error, an attempt without an id always
+      // counts as one that may have run.
       if (!isOverloaded && (isUndecided || !hasId)) request.mayHaveRun = true
       if (effectOf(error) === 'value' && ['PUT', 'DELETE'].includes(request.http.method))
         request.mayAppear = true
@@ -281,7 +305,8 @@ export class Connection implements Transport {
       // Without the id, the condition may have been broken by an earlier attempt.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else {
-      // Only the object's own answer to a request with an id settles what earlier attempts did. Without an id, a node judges each attempt by itself.
+      // Only the object's own answer to a request with an id settles what earlier attempts did.
+      // Without an id, a node judges each attempt by itself.
       const isUnsettled =
         (request.mayHaveRun || request.mayAppear) &&
         !(hasId && isVerdict(reply)) &&
@@ -378,7 +403,10 @@ export class Connection implements Transport {
   }
 }
 
-/** Whether the node has refused the caller's credentials or budget. It does that without looking for earlier attempts of the request. */
+/**
+ * Whether the node has refused the caller's credentials or budget. It does that without looking for
+ * earlier attempts of the request.
+ */
 export function isAboutCaller(error: HalleyError): boolean {
   const cause = causeOf(error)
   return cause === 'credentials' || cause === 'budget'
@@ -392,7 +420,10 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
   return isRepeatable || idempotencyKey !== undefined
 }
 
-/** The error that a request ends with. A write that may have been applied must not look like one that was refused. */
+/**
+ * The error that a request ends with. A write that may have been applied must not look like one
+ * that was refused.
+ */
 function lastError(request: Request, error: HalleyError): HalleyError {
   const { http, mayHaveRun } = request
   if (mayHaveRun && http.method !== 'GET') return unknownOutcome(http)
@@ -412,7 +443,10 @@ export function mayAct({ method }: HttpRequest, { isRepeatable, onPart }: Reques
   return method !== 'GET' || (!isRepeatable && onPart === undefined)
 }
 
-/** Whether an error is the object's own. A node gives such an answer only after it has looked for earlier attempts with the same id. */
+/**
+ * Whether an error is the object's own. A node gives such an answer only after it has looked for
+ * earlier attempts with the same id.
+ */
 export function isVerdict(reply: Reply): boolean {
   const { code, details } = errorOf(reply)
   if ([409, 412, 422].includes(reply.status) || 'method' in details) return true
@@ -438,7 +472,10 @@ export function unknownOutcome(http: HttpRequest): HalleyError {
   return new HalleyError('TIMEOUT', message, { outcome: 'unknown' })
 }
 
-/** Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all retry at the same moment. */
+/**
+ * Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all
+ * retry at the same moment.
+ */
 export function jitteredBackoffMs(attempts: number): number {
   return backoffMs(attempts, 50, 5_000) * (0.5 + Math.random())
 }

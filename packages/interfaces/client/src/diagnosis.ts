@@ -1,5 +1,6 @@
-// Finds out why a node cannot be reached. A WebSocket never says why it did not open, whereas `fetch` names the cause: a refused
-// connection, an unknown host, or a certificate that is not trusted.
+// Finds out why a node cannot be reached. A WebSocket never says why it did not open, whereas
+// `fetch` names the cause: a refused connection, an unknown host, or a certificate that is not
+// trusted.
 import { ownConnection } from './dispatcher.ts'
 import { HalleyError } from './errors.ts'
 
@@ -13,7 +14,10 @@ export class Diagnosis {
   #failures = 0
   #probes = new AbortController()
 
-  /** Notes a connection that did not open. If that keeps happening, each node is probed once, in the background. */
+  /**
+   * Notes a connection that did not open. If that keeps happening, each node is probed once, in the
+   * background.
+   */
   failed(node: string): void {
     if (++this.#failures < 3 || this.#causes.has(node)) return
     // Browsers hide the cause from pages, and show it in their own console.

@@ -1,8 +1,11 @@
-// The client's error class. It has the same codes and details as the library's HalleyError, which it cannot import because that needs
-// Node.js.
+// The client's error class. It has the same codes and details as the library's HalleyError, which
+// it cannot import because that needs Node.js.
 import type { Failed } from '@halley/model/recovery'
 
-/** Codes that the client adds to those of nodes. docs/reference/errors.md is generated from this table. */
+/**
+ * Codes that the client adds to those of nodes. docs/reference/errors.md is generated from this
+ * table.
+ */
 export const CLIENT_ERRORS = {
   ANSWER_INVALID: {
     means: 'the gateway sent a response that no node would send',
@@ -96,15 +99,19 @@ export function decoded<T>(decode: () => T, mayHaveActed = false): T {
   }
 }
 
-/** How long a node asks the client to wait. It is capped at 30 s, so that no answer can stop a client for good. */
+/**
+ * How long a node asks the client to wait. It is capped at 30 s, so that no answer can stop a
+ * client for good.
+ */
 export function retryAfterMs({ details }: Pick<Failed, 'details'>): number {
   const ms = details?.retryAfterMs
   return typeof ms === 'number' ? Math.min(ms, 30_000) : 0
 }
 
 /**
- * Marks the error of a request that may have taken effect. The reason of an abort keeps its identity, because programs compare it with
- * `signal.reason`. Only a reason that cannot take a property is replaced.
+ * Marks the error of a request that may have taken effect. The reason of an abort keeps its
+ * identity, because programs compare it with `signal.reason`. Only a reason that cannot take a
+ * property is replaced.
  */
 export function inDoubt<T>(error: T): T | HalleyError {
   const details = { ...Object(error).details, outcome: 'unknown' }

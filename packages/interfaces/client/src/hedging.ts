@@ -1,14 +1,18 @@
-// Sends the client's requests for ordered objects and for classes. A request with an id takes effect once, wherever its attempts arrive, so
-// every failure is retried.
+// Sends the client's requests for ordered objects and for classes. A request with an id takes
+// effect once, wherever its attempts arrive, so every failure is retried.
 //
-// A node that cannot reach a Raft majority looks healthy, and needs most of a request's time to refuse. So the client does not wait for
-// that: it hedges, by sending the request to the next node as well. The node that answers first gets the next requests.
+// A node that cannot reach a Raft majority looks healthy, and needs most of a request's time to
+// refuse. So the client does not wait for that: it hedges, by sending the request to the next node
+// as well. The node that answers first gets the next requests.
 //
-// The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
+// The coordinator of an always-writable instance refuses a retry that might be a second effect.
+// That refusal has an `outcome`, and is final.
 //
-// A call is hedged only once it is the first in the queue of its instance. Until then it follows the call in front of it (turns.ts).
-// Its `turn` is its place in that queue; other requests have none. `turn.lead` is its attempt in flight that the next call may follow, and
-// `turn.waits` says that it may be answered long after it has run. The queue calls `turn.proceed` whenever the call may be able to move on.
+// A call is hedged only once it is the first in the queue of its instance. Until then it follows
+// the call in front of it (turns.ts). Its `turn` is its place in that queue; other requests have
+// none. `turn.lead` is its attempt in flight that the next call may follow, and `turn.waits` says
+// that it may be answered long after it has run. The queue calls `turn.proceed` whenever the call
+// may be able to move on.
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
@@ -32,7 +36,10 @@ import type { Lead, Turn } from './turns.ts'
 /** Milliseconds without an answer after which the next node is asked as well. */
 const HEDGE_MS = 1_000
 
-/** Pauses stop growing after this many rounds, at about 400 ms, because an election is over within seconds. */
+/**
+ * Pauses stop growing after this many rounds, at about 400 ms, because an election is over within
+ * seconds.
+ */
 const BACKOFF_ROUNDS = 3
 
 /** A pipelined call that was refused this often waits until it is first in its queue. */
@@ -81,7 +88,10 @@ export class Hedging implements Transport {
   }
 }
 
-/** One request, with at most one attempt in flight at each node. Its "predecessor" is the call before it in the queue of its instance. */
+/**
+ * One request, with at most one attempt in flight at each node. Its "predecessor" is the call
+ * before it in the queue of its instance.
+ */
 class Call {
   readonly #nodes: Hedging
   readonly #http: HttpRequest
@@ -122,7 +132,8 @@ class Call {
     if (turn === undefined) this.#send()
     else {
       turn.proceed = () => this.#proceed(turn)
-      // Deferred, so that all calls which the program makes in the same task are in the queue first.
+      // Deferred, so that all calls which the program makes in the same task are in the queue
+      // first.
       queueMicrotask(() => {
         turn.proceed?.()
         turn.queue.advance()
@@ -144,8 +155,9 @@ class Call {
   }
 
   /**
-   * The queue has moved, or the predecessor has been sent. A call that reaches the front begins like a new request. If it has a pipelined attempt
-   * in flight, it is only hedged: at once if that attempt is not at the preferred node, and otherwise after HEDGE_MS.
+   * The queue has moved, or the predecessor has been sent. A call that reaches the front begins
+   * like a new request. If it has a pipelined attempt in flight, it is only hedged: at once if that
+   * attempt is not at the preferred node, and otherwise after HEDGE_MS.
    */
   #proceed({ previous }: Turn): void {
     if (previous !== undefined) {
@@ -161,14 +173,20 @@ class Call {
     }
   }
 
-  /** Pipelines the call: sends it to the node that has the predecessor's attempt, and names the predecessor in `Halley-After`. */
+  /**
+   * Pipelines the call: sends it to the node that has the predecessor's attempt, and names the
+   * predecessor in `Halley-After`.
+   */
   #follow({ lead }: Turn): void {
     if (lead === undefined || this.#attempts.has(lead.at) || this.#refusals >= REFUSALS) return
     this.#followed = lead
     this.#attempt(lead.at, { 'halley-after': lead.idempotencyKey })
   }
 
-  /** A watch and a wait for a later reply have no timeout here. They belong to one connection, and are never hedged. */
+  /**
+   * A watch and a wait for a later reply have no timeout here. They belong to one connection, and
+   * are never hedged.
+   */
   get #isHedged(): boolean {
     return (
       this.#terms.timeoutMs < Infinity &&
@@ -194,7 +212,10 @@ class Call {
     this.#outcome.reject(error)
   }
 
-  /** Whether some attempt has run or may yet run. Unlike `#mayHaveArrived`, it also counts an attempt whose connection is not open. */
+  /**
+   * Whether some attempt has run or may yet run. Unlike `#mayHaveArrived`, it also counts an
+   * attempt whose connection is not open.
+   */
   get #isInDoubt(): boolean {
     return this.#mayHaveRun || this.#attempts.size > 0
   }
@@ -218,11 +239,13 @@ class Call {
     this.#startMs ??= steadyMs()
     const sinceMs = Math.floor(steadyMs() - this.#startMs) + 1
     const elapsedMs = this.#isInDoubt ? sinceMs : 0
-    // No call may follow a retry or a hedge, because all pipelined calls would fail with it. `leads`: the next call may follow this attempt.
+    // No call may follow a retry or a hedge, because all pipelined calls would fail with it.
+    // `leads`: the next call may follow this attempt.
     const isAlone = this.#isAtFront && this.#failures + this.#attempts.size > 0
     const leads = turn !== undefined && (turn.waits || !isAlone)
-    // `Halley-Elapsed: 0` tells the node that this is the first attempt. The node then keeps no receipt if the call changes nothing, and no other
-    // call could follow it. So an attempt that others will follow is not marked as the first.
+    // `Halley-Elapsed: 0` tells the node that this is the first attempt. The node then keeps no
+    // receipt if the call changes nothing, and no other call could follow it. So an attempt that
+    // others will follow is not marked as the first.
     const isFirst = elapsedMs === 0 && !(leads && (turn.waits || turn.next !== undefined))
     const elapsed = (isFirst || elapsedMs > 0) && { 'halley-elapsed': String(elapsedMs) }
     const id = idempotencyKey && { 'idempotency-key': idempotencyKey, ...elapsed }
@@ -237,7 +260,8 @@ class Call {
       if (turn !== undefined && turn.lead === lead) turn.lead = undefined
       this.#ended(at, outcome, idempotencyKey !== undefined && isFirst, 'halley-after' in after)
     }
-    // The answers of a watch. If its node has no leader, the watch ends there, so that it can continue at another node.
+    // The answers of a watch. If its node has no leader, the watch ends there, so that it can
+    // continue at another node.
     const watched = (reply: Reply) => {
       this.#hasBegun = true
       onPart?.(reply)
@@ -273,7 +297,8 @@ class Call {
   }
 
   /**
-   * Handles the end of an attempt: tries again, fails the request, or resolves it with the response.
+   * Handles the end of an attempt: tries again, fails the request, or resolves it with the
+   * response.
    * @param isFirst the attempt told the node that there was none before it
    * @param hasFollowed the attempt named its predecessor
    */
@@ -284,7 +309,8 @@ class Call {
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
     }
     const error = ownError(outcome)
-    // The predecessor has not run at that node. `#proceed` sends the call again when the queue moves.
+    // The predecessor has not run at that node. `#proceed` sends the call again when the queue
+    // moves.
     if (hasFollowed && error?.code === 'PRECONDITION_FAILED') {
       this.#refusals++
       this.#mayHaveRun ||= error.details.outcome !== undefined
@@ -295,7 +321,8 @@ class Call {
     if (error !== undefined) {
       // The write has missed its quorum, but an always-writable instance keeps the change.
       if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
-      // Status 503 is a fault of this node that another may not have. The request has an id, so it is safe to try there.
+      // Status 503 is a fault of this node that another may not have. The request has an id, so it
+      // is safe to try there.
       const isRetryable = retryOf(error) === 'now' || outcome.status === 503
       if (isRetryable && !isRemembered(error)) return this.#retry(at, error)
       // Nodes do not record these failures, so another attempt may still succeed.
@@ -305,8 +332,9 @@ class Call {
         effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
       if (isUnsettled && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
-    // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another attempt may then have changed something, and its
-    // result would reach nobody. So the request is sent again as a retry, whose answer counts.
+    // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another
+    // attempt may then have changed something, and its result would reach nobody. So the request is
+    // sent again as a retry, whose answer counts.
     if (isFirst && (isForClass(this.#http) || this.#http.method === 'GET') && this.#isInDoubt) {
       this.#mayHaveRun = true
       this.#next = at
@@ -344,7 +372,10 @@ class Call {
     this.#sendIn(Math.max(pauseMs, error.code === 'BUSY' ? retryAfterMs(error) : 0))
   }
 
-  /** Fails the request. A request that may still take effect must not look like one that was refused. */
+  /**
+   * Fails the request. A request that may still take effect must not look like one that was
+   * refused.
+   */
   #giveUp(reason = this.#reason): void {
     if (!this.#mayHaveArrived) return this.#fail(reason ?? unsent(this.#terms.turn?.queue.failure))
     // A query function changes nothing, so its outcome is never in doubt.
@@ -368,7 +399,10 @@ class Call {
   }
 }
 
-/** Whether an error should be reported instead of an earlier one. Why a connection fails is known only after some attempts (diagnosis.ts). */
+/**
+ * Whether an error should be reported instead of an earlier one. Why a connection fails is known
+ * only after some attempts (diagnosis.ts).
+ */
 function saysMore(error: HalleyError, earlier: HalleyError): boolean {
   if (isAboutCluster(error)) return true
   return (
@@ -381,13 +415,19 @@ function isAboutCluster(error: HalleyError): boolean {
   return causeOf(error) !== 'connection'
 }
 
-/** The error in an answer, unless a method threw it: that is a result like any other, whatever its code. */
+/**
+ * The error in an answer, unless a method threw it: that is a result like any other, whatever its
+ * code.
+ */
 function ownError(reply: Reply): HalleyError | undefined {
   const error = reply.status >= 400 ? errorOf(reply) : undefined
   return error?.details.method === undefined ? error : undefined
 }
 
-/** The error of a request that reached no node. @param failure why an earlier call on the same instance has failed, if one has */
+/**
+ * The error of a request that reached no node.
+ * @param failure why an earlier call on the same instance has failed, if one has
+ */
 function unsent(failure: HalleyError | undefined): HalleyError {
   if (failure === undefined) return new HalleyError('NODE_UNREACHABLE', 'no node answers')
   const { code, message, cause } = failure

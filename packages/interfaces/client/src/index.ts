@@ -1,4 +1,5 @@
-// @halley/client: the client for web pages and other programs, which talks to a node's gateway. Start reading at client.ts.
+// @halley/client: the client for web pages and other programs, which talks to a node's gateway.
+//   Start reading at client.ts.
 export type { Remote, RemoteQueries, Watched } from '@halley/aso/remote'
 export type { Peer, PeerChanges, RoomHandle, RoomOptions, RoomStatus } from '@halley/aso/room'
 export type { Run, RunError, RunState, RunStatus } from '@halley/aso/run'

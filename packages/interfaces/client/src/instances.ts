@@ -1,6 +1,6 @@
-// Implements `client.object(…)`: calls and watches the methods of a class's instance. To nodes, a call is a get of the key `CLASS/ID` with
-// the payload `[method, ...arguments]`, and that is what a user signs. `client.queries(…)` does the same for query functions, with the key
-// `CLASS/`.
+// Implements `client.object(…)`: calls and watches the methods of a class's instance. To nodes, a
+// call is a get of the key `CLASS/ID` with the payload `[method, ...arguments]`, and that is what a
+// user signs. `client.queries(…)` does the same for query functions, with the key `CLASS/`.
 import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined } from '@halley/model/arguments'
 import { Numbering } from '@halley/model/sessions'
@@ -16,11 +16,20 @@ import { fromJson, toJson } from './values.ts'
 export class Instances {
   readonly #caller: Caller
   readonly #timeoutMs: number
-  /** Classes whose last answer had no revision. Only ordered instances recognize an attempt at any node, so these are not hedged. */
+  /**
+   * Classes whose last answer had no revision. Only ordered instances recognize an attempt at any
+   * node, so these are not hedged.
+   */
   readonly #alwaysWritable = new Set<string>()
-  /** Classes whose last answer allowed numbered calls (`#session`). Nodes keep the answer to such a call only until the client has received it. */
+  /**
+   * Classes whose last answer allowed numbered calls (`#session`). Nodes keep the answer to such a
+   * call only until the client has received it.
+   */
   readonly #numbered = new Set<string>()
-  /** Numbers the calls. A client that signs has no session: nodes keep the answers to signed calls in any case, because anybody could replay them. */
+  /**
+   * Numbers the calls. A client that signs has no session: nodes keep the answers to signed calls
+   * in any case, because anybody could replay them.
+   */
   readonly #session: Numbering | undefined
 
   constructor(init: CallerInit) {
@@ -80,7 +89,8 @@ export class Instances {
       ...query,
       wait: typeof wait === 'number' ? `${wait}ms` : wait
     })
-    // A call with `wait` is not numbered. It may be open for minutes, and would keep the client from telling nodes to drop the answers to later calls.
+    // A call with `wait` is not numbered. It may be open for minutes, and would keep the client
+    // from telling nodes to drop the answers to later calls.
     const numbered =
       wait === undefined && this.#numbered.has(name) ? this.#session?.begin() : undefined
     const terms = {

@@ -1,12 +1,13 @@
-// Gets the JWTs of a client from the application, and tells its watches when the user changes. Each request carries its own JWT, so a
-// connection belongs to no user.
+// Gets the JWTs of a client from the application, and tells its watches when the user changes. Each
+// request carries its own JWT, so a connection belongs to no user.
 import { VOLATILE_CLAIMS } from '@halley/model/recovery'
 import { HalleyError } from './errors.ts'
 import { fromBase64Url } from './values.ts'
 
 /**
- * A JWT, or a function that returns the current one, or nothing while nobody is signed in. It is called for each request, and once a second
- * while there are watches. `refresh` is true if a node has just found its last result expired.
+ * A JWT, or a function that returns the current one, or nothing while nobody is signed in. It is
+ * called for each request, and once a second while there are watches. `refresh` is true if a node
+ * has just found its last result expired.
  */
 export type JwtSource =
   | string
@@ -18,15 +19,24 @@ export type JwtSource =
 /** A result of the application's function `jwt`. */
 export interface Login {
   readonly jwt?: string | undefined
-  /** The JWT's claims without those that change at each renewal, so it tells whether the user has changed. Undefined if the function has failed. */
+  /**
+   * The JWT's claims without those that change at each renewal, so it tells whether the user has
+   * changed. Undefined if the function has failed.
+   */
   readonly identity: string | undefined
   readonly error?: unknown
 }
 
-/** The function is polled at this interval, because an application need not make a request after a sign-out, and watches have to notice it. */
+/**
+ * The function is polled at this interval, because an application need not make a request after a
+ * sign-out, and watches have to notice it.
+ */
 const POLL_MS = 1_000
 
-/** The property under which a client exposes its `Jwts` to React's hooks. The hooks are in another bundle, so they cannot share a variable with it. */
+/**
+ * The property under which a client exposes its `Jwts` to React's hooks. The hooks are in another
+ * bundle, so they cannot share a variable with it.
+ */
 export const JWTS = Symbol.for('halley.jwts')
 
 const shared = new WeakMap<Exclude<JwtSource, string>, Jwts>()
@@ -41,7 +51,10 @@ export class Jwts {
   #latestCall = 0
   #poll: ReturnType<typeof setInterval> | undefined
 
-  /** All callers with the same function share one instance, so that any request tells all watches who the user is. */
+  /**
+   * All callers with the same function share one instance, so that any request tells all watches
+   * who the user is.
+   */
   static of(source: JwtSource | undefined): Jwts | undefined {
     if (typeof source !== 'function') return source == null ? undefined : new Jwts(source)
     if (!shared.has(source)) shared.set(source, new Jwts(source))
@@ -53,7 +66,9 @@ export class Jwts {
     this.#source = typeof source === 'string' ? () => source : source
   }
 
-  /** Calls the function at once, so that a request is made by whoever is signed in at that moment. */
+  /**
+   * Calls the function at once, so that a request is made by whoever is signed in at that moment.
+   */
   get(refresh: boolean, ms: number, signal?: AbortSignal): Promise<string | undefined> {
     return inTime(this.#call(refresh), ms, signal)
   }
@@ -73,7 +88,9 @@ export class Jwts {
     return jwt
   }
 
-  /** Calls `listener` when `latest` gets another identity, until the returned function is called. */
+  /**
+   * Calls `listener` when `latest` gets another identity, until the returned function is called.
+   */
   follow(listener: () => void): () => void {
     this.#listeners.add(listener)
     // A call that hangs must not delay the next one, which may report a sign-out.
@@ -112,7 +129,10 @@ function subjectOf(jwt: string | undefined): string | undefined {
   return /"sub"\s*:\s*("(?:[^"\\]|\\.)*")/.exec(identityOf(jwt))?.[1]
 }
 
-/** The JWT's claims without those that change at each renewal. They stay text, because parsing would round large ids. */
+/**
+ * The JWT's claims without those that change at each renewal. They stay text, because parsing would
+ * round large ids.
+ */
 export function identityOf(jwt: string | undefined): string {
   if (jwt === undefined) return ''
   try {
@@ -125,7 +145,9 @@ export function identityOf(jwt: string | undefined): string {
   }
 }
 
-/** Limits the wait for the application's function, which may be waiting for a provider that is down. */
+/**
+ * Limits the wait for the application's function, which may be waiting for a provider that is down.
+ */
 function inTime<T>(result: Promise<T>, ms: number, signal: AbortSignal | undefined): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   const abort = () => reject(signal?.reason)

@@ -1,8 +1,10 @@
-// The client's methods for objects: get, put, set, delete, watch and so on. They turn a call into a request, and decode its answer. A client has
-// two `KeySpace`s: one for always-writable objects, and one for ordered objects (`client.ordered`).
+// The client's methods for objects: get, put, set, delete, watch and so on. They turn a call into a
+// request, and decode its answer. A client has two `KeySpace`s: one for always-writable objects,
+// and one for ordered objects (`client.ordered`).
 //
-// Each request is built twice: as `http`, which is sent, and as `signed`, the parts that a user's signature covers (user.ts).
-// It may be retried if it `isRepeatable` (idempotent), or has an `idempotencyKey`, by which nodes recognize a retry. Ordered gets and writes always have a key.
+// Each request is built twice: as `http`, which is sent, and as `signed`, the parts that a user's
+// signature covers (user.ts). It may be retried if it `isRepeatable` (idempotent), or has an
+// `idempotencyKey`, by which nodes recognize a retry. Ordered gets and writes always have a key.
 import { steadyMs } from '@halley/clock'
 import { asConflict, conflictAt } from '@halley/model/conflict'
 import { Caller, type CallerInit } from './caller.ts'
@@ -42,7 +44,10 @@ import { type Inspected, type KeyOperations, update } from './update.ts'
 import { newId, type OwnerIntent, type Signed } from './user.ts'
 import { fromJson, toJson, type Value } from './values.ts'
 
-/** Prefixes an ordered key in what a user signs, so that the signature is not valid for the always-writable object of the same name. */
+/**
+ * Prefixes an ordered key in what a user signs, so that the signature is not valid for the
+ * always-writable object of the same name.
+ */
 const ORDERED_MARK = '\u0001'
 
 interface KeySpaceInit extends CallerInit {
@@ -65,7 +70,9 @@ export class KeySpace {
     this.#caller = new Caller(init)
   }
 
-  /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
+  /**
+   * Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false.
+   */
   async get<T = Value, P = Value>(
     key: string,
     options: GetOptions<Sent<P>> = {}
@@ -96,8 +103,8 @@ export class KeySpace {
     try {
       reply = await ask((ownCopy ?? repeatable) && !this.#isOrdered)
     } catch (error) {
-      // The get may have run, and the nodes cannot tell. It is repeated only if the object has no `onGet`,
-      // because it then has no effect.
+      // The get may have run, and the nodes cannot tell. It is repeated only if the object has no
+      // `onGet`, because it then has no effect.
       const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
       if (!isInDoubt || this.#isOrdered || steadyMs() >= endMs) throw error
       // If the inspection fails too, the get is still in doubt.
@@ -112,8 +119,9 @@ export class KeySpace {
   }
 
   /**
-   * Yields the current state of an object, and then each later one. A slow loop skips states, but never the last one. It continues if the
-   * node fails, and ends when the signal is aborted or the client is closed.
+   * Yields the current state of an object, and then each later one. A slow loop skips states, but
+   * never the last one. It continues if the node fails, and ends when the signal is aborted or the
+   * client is closed.
    */
   watch<T = Value, P = Value>(
     key: string,
@@ -138,13 +146,18 @@ export class KeySpace {
     })
   }
 
-  /** Stores a value, creates an object with code, or with `update` gives a value to its `onUpdate`. */
+  /**
+   * Stores a value, creates an object with code, or with `update` gives a value to its `onUpdate`.
+   */
   async put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult> {
     checkOptions('put', options)
     return this.#store(key, options)
   }
 
-  /** Sets a value, whatever was there before. An object with code takes it only with `update`, as for a put. */
+  /**
+   * Sets a value, whatever was there before. An object with code takes it only with `update`, as
+   * for a put.
+   */
   async set<T = Value>(
     key: string,
     value: Sent<T>,
@@ -155,8 +168,8 @@ export class KeySpace {
   }
 
   /**
-   * Gives an object new code, and keeps its state. If there is no object, it is created. Only the object's
-   * creator may deploy, and the token needs the scope `operate`.
+   * Gives an object new code, and keeps its state. If there is no object, it is created. Only the
+   * object's creator may deploy, and the token needs the scope `operate`.
    */
   async deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
     checkOptions('deploy', options)
@@ -164,14 +177,16 @@ export class KeySpace {
   }
 
   /**
-   * Changes a value: `change` gets the current one, or undefined if there is none, and returns the new one. If somebody else writes
-   * meanwhile, `change` runs again with the new value. The lifetime and N, R and W stay as they are, unless the options give them.
-   * Nothing is written if nothing changes.
+   * Changes a value: `change` gets the current one, or undefined if there is none, and returns the
+   * new one. If somebody else writes meanwhile, `change` runs again with the new value. The
+   * lifetime and N, R and W stay as they are, unless the options give them. Nothing is written if
+   * nothing changes.
    *
    * For values without code. The handlers of an object make such changes themselves.
-   * @param change gets all concurrent versions as its second argument, if there are several, and returns one value for them
-   * @throws HalleyError CONFLICT if they conflict and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
-   * not known whether the value was written
+   * @param change gets all concurrent versions as its second argument, if there are several, and
+   *   returns one value for them
+   * @throws HalleyError CONFLICT if they conflict and `change` has not read them; TIMEOUT if other
+   *   writers keep winning, or if it is not known whether the value was written
    */
   async update<T = Value>(
     key: string,
@@ -188,7 +203,10 @@ export class KeySpace {
     return update(object, change, options, this.#timeoutMs)
   }
 
-  /** Deletes an object. If it has code, its `onDelete` decides, and without one only its creator may. If there is none, `found` is false. */
+  /**
+   * Deletes an object. If it has code, its `onDelete` decides, and without one only its creator
+   * may. If there is none, `found` is false.
+   */
   async delete<P = Value>(
     key: string,
     options: DeleteOptions<Sent<P>> = {}
@@ -221,7 +239,8 @@ export class KeySpace {
 
   /**
    * Sends a put, a set or a deploy.
-   * @param over the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. Default: a put
+   * @param over the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy.
+   *   Default: a put
    */
   async #store(
     key: string,
@@ -229,7 +248,8 @@ export class KeySpace {
     over?: Signed['over']
   ): Promise<WriteResult> {
     const { signal: _, repeatable: __, ifAbsent, context, pin, update, ifMatch, ...rest } = options
-    // `claims` are the remaining options (`ttl`, `n`, `r`, `w`). They go into the body, and a signature has them as claims of its JWT.
+    // `claims` are the remaining options (`ttl`, `n`, `r`, `w`). They go into the body, and a
+    // signature has them as claims of its JWT.
     const {
       ifNoneMatch,
       code,
@@ -274,8 +294,8 @@ export class KeySpace {
 
   /** How a write is sent: whether it may be retried, under which id, and with which timeout. */
   #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): RequestOptions {
-    // A write that names the version it replaces is safe to repeat, because it fails the second time. No other condition, and no context,
-    // keeps a handler from running again.
+    // A write that names the version it replaces is safe to repeat, because it fails the second
+    // time. No other condition, and no context, keeps a handler from running again.
     const isRepeatable = repeatable || ifMatch !== '*'
     const idempotencyKey = repeatable && !this.#isOrdered ? undefined : this.#nextId()
     return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }

@@ -1,6 +1,7 @@
-// Creates users, and signs and verifies with their Ed25519 keys. Browsers offer Web Crypto only to pages from HTTPS or localhost, and had no
-// Ed25519 before 2025. Without it, as on a phone that opens a development server, a JavaScript library is the fallback. That is slower, and
-// cannot promise constant time.
+// Creates users, and signs and verifies with their Ed25519 keys. Browsers offer Web Crypto only to
+// pages from HTTPS or localhost, and had no Ed25519 before 2025. Without it, as on a phone that
+// opens a development server, a JavaScript library is the fallback. That is slower, and cannot
+// promise constant time.
 import { isWeakSignature } from '@halley/model/entries'
 import * as ed25519 from '@noble/ed25519'
 import { sha256, sha512 } from '@noble/hashes/sha2.js'

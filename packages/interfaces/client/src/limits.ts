@@ -1,5 +1,5 @@
-// Refuses keys and values that no node accepts, before they are sent. A message that is far too large would
-// end the connection, and with it all other requests. Nodes check the exact limits
+// Refuses keys and values that no node accepts, before they are sent. A message that is far too
+// large would end the connection, and with it all other requests. Nodes check the exact limits
 // (packages/dht/model/src/limits.ts).
 import { warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
@@ -57,7 +57,10 @@ export function checkCode(code: string): void {
   checkText(code, 'code', 'CODE_TOO_LARGE')
 }
 
-/** Prints what a node has found in the code of a put. A node may be hostile, so its text cannot control the terminal. */
+/**
+ * Prints what a node has found in the code of a put. A node may be hostile, so its text cannot
+ * control the terminal.
+ */
 export function warnOfCode(warnings: unknown): void {
   const messages = Array.isArray(warnings) ? warnings.map((warning) => warning?.message) : []
   warn(

@@ -1,5 +1,6 @@
-// One WebSocket to a node (packages/interfaces/gateway/src/adapters/socket-session.ts), with failure detection: the connection is abandoned if the
-// node stays silent. A slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long
+// One WebSocket to a node (packages/interfaces/gateway/src/adapters/socket-session.ts), with
+// failure detection: the connection is abandoned if the node stays silent. A slow link does not
+// count as silent, because the node sends long answers in pieces, and reports progress while a long
 // request arrives.
 import { steadyMs } from '@halley/clock'
 import { ownConnection, type TcpSocket } from './dispatcher.ts'
@@ -41,7 +42,10 @@ interface Events<Request> {
   closed(error: HalleyError, isFinal: boolean): void
 }
 
-/** In milliseconds. With three ticks, `silent` and `pong` add up to less than the 5 s within which a watcher leaves a node that hangs. */
+/**
+ * In milliseconds. With three ticks, `silent` and `pong` add up to less than the 5 s within which a
+ * watcher leaves a node that hangs.
+ */
 export const TIMEOUTS = {
   /** Interval at which the timeouts below are checked. */
   tick: 250,
@@ -54,21 +58,31 @@ export const TIMEOUTS = {
 }
 
 /**
- * The first subprotocol asks the node for long answers in pieces and for progress reports. The second asks
- * for dates, maps and sets in their own JSON forms.
+ * The first subprotocol asks the node for long answers in pieces and for progress reports. The
+ * second asks for dates, maps and sets in their own JSON forms.
  */
 const PROTOCOLS = ['halley.pieces', 'halley.types']
 
-/** Until the node has reported progress, a request is expected to arrive at this rate, 128 kbit/s. */
+/**
+ * Until the node has reported progress, a request is expected to arrive at this rate, 128 kbit/s.
+ */
 const CHARACTERS_PER_MS = 16
 
-/** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
+/**
+ * While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at
+ * this interval.
+ */
 const KEEP_ALIVE_MS = 10_000
 
-/** The longest answer, in characters. A node disconnects a client that has more than this to read. */
+/**
+ * The longest answer, in characters. A node disconnects a client that has more than this to read.
+ */
 const ANSWER_CHARACTERS = 64 * 1024 * 1024
 
-/** With more bytes than this waiting in the socket, the link counts as congested, and rooms stop sending presence and emits. */
+/**
+ * With more bytes than this waiting in the socket, the link counts as congested, and rooms stop
+ * sending presence and emits.
+ */
 const CONGESTED_BYTES = 256 * 1024
 
 export class Link<Request extends LinkRequestOptions> {
@@ -76,7 +90,10 @@ export class Link<Request extends LinkRequestOptions> {
   hasOpened = false
   /** Requests without an answer, by their ids. */
   readonly sent = new Map<number, Request>()
-  /** How many of the requests in `sent` have a timeout: all but watches and those that wait for a later reply. */
+  /**
+   * How many of the requests in `sent` have a timeout: all but watches and those that wait for a
+   * later reply.
+   */
   load = 0
   /** The ids of the watches in `sent` that have had no answer yet. */
   readonly starting = new Set<number>()
@@ -94,7 +111,10 @@ export class Link<Request extends LinkRequestOptions> {
   #keepAliveMs = steadyMs()
   /** Consecutive checks at which the node was overdue. */
   #overdue = 0
-  /** The pieces of an answer so far; empty between answers. Undefined until the node has shown that it sends pieces, and so reports progress. */
+  /**
+   * The pieces of an answer so far; empty between answers. Undefined until the node has shown that
+   * it sends pieces, and so reports progress.
+   */
   #pieces: string | undefined
   /** Characters that were sent since the node was last heard. */
   #unconfirmed = 0
@@ -121,7 +141,8 @@ export class Link<Request extends LinkRequestOptions> {
     }
     socket.onmessage = ({ data }) => this.#receive(String(data))
     socket.onclose = () => this.#end()
-    // Not every runtime reports the end of a connection that never opened, such as one that a proxy answers with 502.
+    // Not every runtime reports the end of a connection that never opened, such as one that a proxy
+    // answers with 502.
     socket.onerror = () => {
       if (!this.isOpen) this.#end()
     }
@@ -159,7 +180,8 @@ export class Link<Request extends LinkRequestOptions> {
 
   close(): void {
     this.#socket.close()
-    // A silent node never finishes the close handshake, and its socket would keep the program alive.
+    // A silent node never finishes the close handshake, and its socket would keep the program
+    // alive.
     const tcp = this.#tcp
     if (tcp) setTimeout(() => tcp.destroy(), TIMEOUTS.pong).unref()
   }
@@ -171,7 +193,8 @@ export class Link<Request extends LinkRequestOptions> {
       ? (this.#pingedMs ?? Infinity) + pong + uploadMs
       : this.#lastReceivedMs + connect
     this.#overdue = nowMs > dueMs ? this.#overdue + 1 : 0
-    // If this program itself was paused, its timers run before it reads what has arrived. So one check is not enough.
+    // If this program itself was paused, its timers run before it reads what has arrived. So one
+    // check is not enough.
     if (this.#overdue > 1) this.#giveUp()
     else if (!this.isOpen || this.sent.size === 0) return
     else if (this.#pingedMs === undefined && nowMs - this.#lastReceivedMs > silent) {
@@ -263,13 +286,19 @@ export function parseForeign(text: string): ReturnType<typeof JSON.parse> {
   return JSON.parse(text, mayNamePrototype(text) ? refusePrototype : undefined)
 }
 
-/** Whether a text may contain the name `__proto__`, also with escaped letters, which nodes never write. Other texts skip the slow check. */
+/**
+ * Whether a text may contain the name `__proto__`, also with escaped letters, which nodes never
+ * write. Other texts skip the slow check.
+ */
 function mayNamePrototype(text: string): boolean {
   // `includes` takes a tenth of the time of a regular expression.
   return text.includes('__proto__') || (text.includes('\\u00') && /\\u00[5-7]/.test(text))
 }
 
-/** No value has this name. It would change the prototype of any object that the application copies the value into. */
+/**
+ * No value has this name. It would change the prototype of any object that the application copies
+ * the value into.
+ */
 function refusePrototype(name: string, value: unknown): unknown {
   if (name === '__proto__') throw new SyntaxError(name)
   return value

@@ -1,5 +1,6 @@
-// Refuses the options that a method does not have. An untyped program may misspell a condition such as
-// `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run unrestricted.
+// Refuses the options that a method does not have. An untyped program may misspell a condition such
+// as `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run
+// unrestricted.
 import type { RoomOptions } from '@halley/aso/room'
 import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'

@@ -1,11 +1,14 @@
-// Applies the JSON Patches (RFC 6902) that a node sends to a watcher (packages/interfaces/gateway/src/routes/differences.ts). A patch is untrusted:
-// it reads and writes own properties only, so that it cannot reach a prototype, and with it the rest of the program.
+// Applies the JSON Patches (RFC 6902) that a node sends to a watcher
+// (packages/interfaces/gateway/src/routes/differences.ts). A patch is untrusted: it reads and
+// writes own properties only, so that it cannot reach a prototype, and with it the rest of the
+// program.
 import { invalidAnswer } from './errors.ts'
 
 type Parent = Record<string, unknown>
 
 /**
- * Changes the JSON in place. Nodes never patch the root, and move a property only to the end of its object.
+ * Changes the JSON in place. Nodes never patch the root, and move a property only to the end of its
+ * object.
  * @throws HalleyError ANSWER_INVALID, possibly after some of the operations
  */
 export function applyPatch(json: unknown, patch: unknown): void {
@@ -27,7 +30,8 @@ export function applyPatch(json: unknown, patch: unknown): void {
       parent.splice(Number(name), op === 'add' ? 0 : 1, ...(op === 'remove' ? [] : [value]))
     } else {
       if (op === 'move' || op === 'remove') delete parent[name]
-      // An assignment would fail for a name such as `toString` in a program that has frozen its prototypes.
+      // An assignment would fail for a name such as `toString` in a program that has frozen its
+      // prototypes.
       if (op !== 'remove')
         Object.defineProperty(parent, name, { ...ORDINARY, value: op === 'move' ? before : value })
     }

@@ -1,10 +1,14 @@
-// The pause after a node has refused a room, a watch or a React hook, before the next attempt. A sign-in or a renewed JWT cuts it short.
+// The pause after a node has refused a room, a watch or a React hook, before the next attempt. A
+// sign-in or a renewed JWT cuts it short.
 import { type Failed, recoveryPauseMs } from '@halley/model/recovery'
 import { sleep } from './connection.ts'
 import { retryAfterMs } from './errors.ts'
 import type { Jwts, Login } from './jwt.ts'
 
-/** How often a pause looks at the latest JWT. This also limits the attempts of a client whose JWT differs each time. */
+/**
+ * How often a pause looks at the latest JWT. This also limits the attempts of a client whose JWT
+ * differs each time.
+ */
 const CHECK_MS = 250
 
 export interface Refused {

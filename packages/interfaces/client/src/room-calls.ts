@@ -1,5 +1,6 @@
-// The calls of `room.call`. Each goes to the node of the room's current connection. If that is lost, the call waits for the next connection,
-// and is retried there with the same id. So it takes effect once and in its turn, as any other call does.
+// The calls of `room.call`. Each goes to the node of the room's current connection. If that is
+// lost, the call waits for the next connection, and is retried there with the same id. So it takes
+// effect once and in its turn, as any other call does.
 import type { AnyClass, Remote } from '@halley/aso/remote'
 import type { CallerInit } from './caller.ts'
 import { type HttpRequest, isForClass, type Reply, type RequestOptions } from './connection.ts'
@@ -39,8 +40,8 @@ export class RoomCalls implements Node {
   }
 
   /**
-   * Ends the calls that wait for a connection, since none will follow. A node may still answer those that it has, such as the one that ended the
-   * connection.
+   * Ends the calls that wait for a connection, since none will follow. A node may still answer
+   * those that it has, such as the one that ended the connection.
    */
   close(): void {
     this.isClosed = true

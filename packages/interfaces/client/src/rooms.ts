@@ -1,5 +1,6 @@
-// Implements `client.room(…)`. The room's handle (`roomHandle`, which the library uses too) keeps the peers and decides when to join again. This
-// file gives the handle its connections. Each is one long request at one node (packages/interfaces/gateway/src/adapters/socket-rooms.ts), on the
+// Implements `client.room(…)`. The room's handle (`roomHandle`, which the library uses too) keeps
+// the peers and decides when to join again. This file gives the handle its connections. Each is one
+// long request at one node (packages/interfaces/gateway/src/adapters/socket-rooms.ts), on the
 // WebSocket that also carries the client's calls.
 //
 //   Rooms    all rooms of a client
@@ -31,13 +32,19 @@ import { RoomCalls } from './room-calls.ts'
 import { randomId } from './user.ts'
 import { fromJson, presenceToJson } from './values.ts'
 
-/** A presence is sent at most this often, in milliseconds. Pointers report several moves for each frame. */
+/**
+ * A presence is sent at most this often, in milliseconds. Pointers report several moves for each
+ * frame.
+ */
 const PRESENCE_MS = 15
 
 /** How often a connection looks for a new JWT. */
 const TICK_MS = 1_000
 
-/** The node's pings can wait behind updates on a slow link, so a client that has sent nothing for this long says that it is alive. */
+/**
+ * The node's pings can wait behind updates on a slow link, so a client that has sent nothing for
+ * this long says that it is alive.
+ */
 const QUIET_MS = 3_000
 
 /** Pauses between joins stop growing after this many rounds, at about 1.6 s. */
@@ -89,8 +96,9 @@ export class Rooms {
   }
 
   /**
-   * Joins a room. The join must not compete with the client's own earlier connection, such as for a seat or a name, so it waits until that has
-   * left. It also reuses that connection's session, so that the room ends the old connection first if the leave was lost.
+   * Joins a room. The join must not compete with the client's own earlier connection, such as for a
+   * seat or a name, so it waits until that has left. It also reuses that connection's session, so
+   * that the room ends the old connection first if the leave was lost.
    */
   join<T>(name: string, id: string, options: RoomOptions<T>): RoomHandle<T> {
     checkOptions('room', options)
@@ -178,7 +186,10 @@ class Joins implements RoomTransport {
     })
   }
 
-  /** Whether the handle should keep trying after this refusal, because the user may sign in or the JWT may be renewed. */
+  /**
+   * Whether the handle should keep trying after this refusal, because the user may sign in or the
+   * JWT may be renewed.
+   */
   awaitsLogin(error: RoomError): boolean {
     const { init, jwts } = this.#target
     if (!jwts?.isRenewable) return false
@@ -204,8 +215,10 @@ class Joins implements RoomTransport {
       steadyMs() + askedMs + Math.random() * Math.min(askedMs, JITTER_MS)
     )
     if (reason !== 'expired' && !isOfClass) this.#at = this.#nextNode()
-    // After a refusal, or a repeated failure that the next node will not cure (as it may if the recovery is `now`), the pause depends on the error.
-    // It ends early if the user differs from `login`, or an expired JWT is renewed. If the function `jwt` has failed, any result of it ends the pause.
+    // After a refusal, or a repeated failure that the next node will not cure (as it may if the
+    // recovery is `now`), the pause depends on the error. It ends early if the user differs from
+    // `login`, or an expired JWT is renewed. If the function `jwt` has failed, any result of it
+    // ends the pause.
     if (
       error !== undefined &&
       (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))
@@ -224,7 +237,10 @@ class Joins implements RoomTransport {
     return !init.closed.aborted
   }
 
-  /** The node that is available soonest. One node may ask for a pause of half a minute, which must not keep the client from the others. */
+  /**
+   * The node that is available soonest. One node may ask for a pause of half a minute, which must
+   * not keep the client from the others.
+   */
   #nextNode(): number {
     const { length } = this.#gateways
     const inTurn = this.#gateways.map((_, step) => (this.#at + 1 + step) % length)
@@ -237,7 +253,10 @@ class Joins implements RoomTransport {
 }
 
 interface Listener {
-  /** The request does not join. It only waits until the `onJoin` that has refused, or something that it has read, changes. */
+  /**
+   * The request does not join. It only waits until the `onJoin` that has refused, or something that
+   * it has read, changes.
+   */
   readonly waits: true | undefined
   /** The join has been sent with this JWT. */
   sent(jwt: string | undefined): void
@@ -388,7 +407,10 @@ class Joined implements RoomLink {
     if (this.#hasJoined && steadyMs() - this.#sentMs >= QUIET_MS) this.#send()
   }
 
-  /** Sends a renewed JWT over the connection. For another user, or other claims, the connection ends instead, because `onJoin` has to accept them. */
+  /**
+   * Sends a renewed JWT over the connection. For another user, or other claims, the connection ends
+   * instead, because `onJoin` has to accept them.
+   */
   #followUser(): void {
     if (this.#ending.signal.aborted) return
     const { jwt, identity } = this.#target.jwts?.latest ?? {}

@@ -1,4 +1,5 @@
-// The async iterator of a watch. It buffers one state: if the consumer is slow, only the latest state is kept.
+// The async iterator of a watch. It buffers one state: if the consumer is slow, only the latest
+// state is kept.
 
 export class States<T> implements AsyncGenerator<T, void, void> {
   readonly #onReturn: () => void

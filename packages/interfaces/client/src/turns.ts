@@ -1,14 +1,20 @@
-// Keeps a client's calls on one instance in the order in which they were made. Each call has a place (a `Turn`) in the queue of its instance, from the
-// moment it is made until it has run or failed. That includes the time for signing it, for getting a JWT, and for all retries.
+// Keeps a client's calls on one instance in the order in which they were made. Each call has a
+// place (a `Turn`) in the queue of its instance, from the moment it is made until it has run or
+// failed. That includes the time for signing it, for getting a JWT, and for all retries.
 //
-// The first call of a queue is sent like any request. A later one is pipelined: it follows an attempt of its predecessor to the same node, and
-// names the predecessor in the header `Halley-After`. The instance's coordinator runs the call only if it has kept the predecessor's answer, so
-// that no retry can run the predecessor again. Otherwise the call is refused, and waits here to be sent again. So no failure can make a call
-// overtake another. hedging.ts does the sending.
+// The first call of a queue is sent like any request. A later one is pipelined: it follows an
+// attempt of its predecessor to the same node, and names the predecessor in the header
+// `Halley-After`. The instance's coordinator runs the call only if it has kept the predecessor's
+// answer, so that no retry can run the predecessor again. Otherwise the call is refused, and waits
+// here to be sent again. So no failure can make a call overtake another. hedging.ts does the
+// sending.
 import { steadyMs } from '@halley/clock'
 import type { HalleyError } from './errors.ts'
 
-/** Calls of a queue that are in flight at once, besides those that wait for a later reply. If the first one is refused, all are. */
+/**
+ * Calls of a queue that are in flight at once, besides those that wait for a later reply. If the
+ * first one is refused, all are.
+ */
 const PIPELINED = 64
 
 /** An attempt in flight that the next call may follow. */
@@ -19,7 +25,10 @@ export interface Lead {
 }
 
 export class Queue {
-  /** When a call of the queue last ran. A call does not time out while those in front of it keep running. */
+  /**
+   * When a call of the queue last ran. A call does not time out while those in front of it keep
+   * running.
+   */
   progressMs = Number.NEGATIVE_INFINITY
   /** Why calls of the queue have failed since then. */
   failure: HalleyError | undefined
@@ -40,7 +49,9 @@ export class Queue {
     return turn
   }
 
-  /** Records that the call has run. All calls in front of it have then run too, and leave the queue. */
+  /**
+   * Records that the call has run. All calls in front of it have then run too, and leave the queue.
+   */
   ran(turn: Turn): void {
     for (let earlier = turn.previous; earlier !== undefined; earlier = turn.previous) {
       this.leave(earlier)
@@ -75,7 +86,10 @@ export class Queue {
   }
 }
 
-/** A call's place in its queue. It is unrelated to a node's turns, and keeps its name because the client's published types show it. */
+/**
+ * A call's place in its queue. It is unrelated to a node's turns, and keeps its name because the
+ * client's published types show it.
+ */
 export interface Turn {
   readonly queue: Queue
   readonly waits: boolean

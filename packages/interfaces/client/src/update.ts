@@ -1,6 +1,6 @@
-// The client's `update`: optimistic concurrency control. It reads a value, changes it, and writes it back on condition that nobody has
-// written meanwhile. Nothing but the value changes: no conflicting version is dropped unread, and the lifetime and N, R and W stay as they
-// are.
+// The client's `update`: optimistic concurrency control. It reads a value, changes it, and writes
+// it back on condition that nobody has written meanwhile. Nothing but the value changes: no
+// conflicting version is dropped unread, and the lifetime and N, R and W stay as they are.
 import { steadyMs } from '@halley/clock'
 import { pause } from './connection.ts'
 import { HalleyError } from './errors.ts'
@@ -35,7 +35,8 @@ export async function update<T>(
     const read = await object.get()
     const { found, context, siblings = [] } = read
     const before = (siblings.at(-1) ?? read).value
-    // The result that needs no write, if there is one. It is serialized first, because `change` may mutate its argument.
+    // The result that needs no write, if there is one. It is serialized first, because `change` may
+    // mutate its argument.
     const unchanged = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
     const value = await applyChange(change, before, read)
     if (textOf(value) === unchanged) return updated(value, read)
@@ -62,8 +63,9 @@ function updated<T>(value: T, { context, revision }: GetResult<T> | WriteResult)
 }
 
 /**
- * Runs `change`. Its result replaces all versions, so it must have read conflicting siblings. Getters detect that; the number of its parameters
- * cannot, because a default value hides the parameters after it.
+ * Runs `change`. Its result replaces all versions, so it must have read conflicting siblings.
+ * Getters detect that; the number of its parameters cannot, because a default value hides the
+ * parameters after it.
  */
 async function applyChange<T>(
   change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
@@ -87,14 +89,18 @@ async function applyChange<T>(
       'VALUE_INVALID',
       'the function returned nothing; it has to return the new value'
     )
-  // A function may return the list of siblings itself. Serializing its result runs their getters, which counts as reading them.
+  // A function may return the list of siblings itself. Serializing its result runs their getters,
+  // which counts as reading them.
   textOf(value)
   if (isRead) return value
   const message = `the object has ${versions.length} concurrent versions, and nothing was written; the function gets them as its second argument, and has to make one value of them`
   throw new HalleyError('CONFLICT', message, { siblings: versions.length, context })
 }
 
-/** Completes N, R and W from the object, because a node would fill in missing ones from its own defaults. */
+/**
+ * Completes N, R and W from the object, because a node would fill in missing ones from its own
+ * defaults.
+ */
 async function quorumFor<T>(
   object: KeyOperations<T>,
   { n, r, w }: UpdateOptions

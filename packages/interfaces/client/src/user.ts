@@ -1,5 +1,6 @@
-// The user of a client: an Ed25519 key, which signs each request. The signature travels as a "proof": a JWT with the hash of the request.
-// packages/dht/request-path/src/request/proofs.ts describes the proofs, and checks them.
+// The user of a client: an Ed25519 key, which signs each request. The signature travels as a
+// "proof": a JWT with the hash of the request. packages/dht/request-path/src/request/proofs.ts
+// describes the proofs, and checks them.
 import { wallMs } from '@halley/clock'
 import { HalleyError } from './errors.ts'
 import { toBase64Url } from './values.ts'
@@ -22,7 +23,10 @@ export interface Signed {
   readonly over?: 'set' | 'deploy' | 'rehearse' | undefined
 }
 
-/** Claims that the proof contains as they are, not hashed: the cluster's names (`aud`), and the options that a node completes with its defaults. */
+/**
+ * Claims that the proof contains as they are, not hashed: the cluster's names (`aud`), and the
+ * options that a node completes with its defaults.
+ */
 export interface Terms {
   readonly aud?: readonly string[] | undefined
   readonly ttl?: number | string | undefined
@@ -34,7 +38,10 @@ export interface Terms {
 export interface User {
   /** The public key, as handlers see it in `caller.user`. */
   readonly id: string
-  /** The private key: whoever has it is the user. Store it, and pass it to `createUser` the next time. */
+  /**
+   * The private key: whoever has it is the user. Store it, and pass it to `createUser` the next
+   * time.
+   */
   readonly secret: string
 }
 
@@ -70,7 +77,10 @@ export interface OwnerIntent {
   readonly handTo?: string | undefined
 }
 
-/** Signs a put, a deploy or a delete as the object's owner. packages/dht/model/src/record/ownership.ts has the format. */
+/**
+ * Signs a put, a deploy or a delete as the object's owner.
+ * packages/dht/model/src/record/ownership.ts has the format.
+ */
 export async function proveOwner(
   owner: User,
   { op, key, code = '', value, over }: Signed,
@@ -100,7 +110,10 @@ export function newId(): string {
   return toBase64Url(crypto.getRandomValues(new Uint8Array(12)))
 }
 
-/** 128 random bits in hex. Anonymous visitors share a token, so nodes require ids that the others cannot guess. */
+/**
+ * 128 random bits in hex. Anonymous visitors share a token, so nodes require ids that the others
+ * cannot guess.
+ */
 export function randomId(): string {
   return hexOf(crypto.getRandomValues(new Uint8Array(16)))
 }
@@ -109,7 +122,10 @@ function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
 
-/** The text whose hash is signed. Nodes build the same list, so its order is fixed. A value is wrapped in a list, to tell null from none. */
+/**
+ * The text whose hash is signed. Nodes build the same list, so its order is fixed. A value is
+ * wrapped in a list, to tell null from none.
+ */
 function textOf(signed: Signed): string {
   const {
     op,

@@ -1,5 +1,6 @@
-// How a client converts values to and from the JSON of the HTTP API (packages/dht/model/src/values/json-format.ts). It rejects what cannot be
-// stored before it sends anything, and uses the base64 of browsers.
+// How a client converts values to and from the JSON of the HTTP API
+// (packages/dht/model/src/values/json-format.ts). It rejects what cannot be stored before it sends
+// anything, and uses the base64 of browsers.
 import { isPlainObject, type JsonReader, readJson, setOwn, writeJson } from '@halley/model/json'
 import { HalleyError } from './errors.ts'
 import { checkBytes } from './limits.ts'
@@ -20,7 +21,8 @@ export type Value =
 /**
  * @param place names the value in an error message
  * @param limit that the value must not exceed
- * @throws HalleyError VALUE_INVALID if something in it cannot be stored, such as a RegExp; VALUE_TOO_LARGE
+ * @throws HalleyError VALUE_INVALID if something in it cannot be stored, such as a RegExp;
+ *   VALUE_TOO_LARGE
  */
 export function toJson(
   value: unknown,
@@ -36,7 +38,8 @@ export function toJson(
 }
 
 /**
- * Converts a room's presence. A node that refuses a presence can only end the connection, so the size is checked here as the node checks it.
+ * Converts a room's presence. A node that refuses a presence can only end the connection, so the
+ * size is checked here as the node checks it.
  * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE
  */
 export function presenceToJson(presence: unknown): unknown {
@@ -45,7 +48,10 @@ export function presenceToJson(presence: unknown): unknown {
   return json
 }
 
-/** An upper bound of the value's size as a node encodes it, in CBOR. Short fractions, and types that JSON lacks, count a few bytes too many. */
+/**
+ * An upper bound of the value's size as a node encodes it, in CBOR. Short fractions, and types that
+ * JSON lacks, count a few bytes too many.
+ */
 function cborBytes(value: unknown): number {
   const head = (count: number) =>
     count < 24 ? 1 : count < 256 ? 2 : count < 2 ** 16 ? 3 : count < 2 ** 32 ? 5 : 9
@@ -118,7 +124,10 @@ function placeOf([name, ...steps]: Path): string {
   return `${name}${written.join('')}`
 }
 
-/** Copies a Date, a Map or a Set. The `toString` tag also recognises one from another frame of the page, or behind a framework's Proxy. */
+/**
+ * Copies a Date, a Map or a Set. The `toString` tag also recognises one from another frame of the
+ * page, or behind a framework's Proxy.
+ */
 function builtIn(value: object, path: Path, take: Take): Value {
   const inner = (part: unknown, of: 'keys' | 'values', at: number) =>
     storablePart(part, { of, at }, path, take)
@@ -147,7 +156,10 @@ export function fromJson(json: unknown): Value {
   return readJson(json, LENIENT)
 }
 
-/** Other programs may have written the signed entries of owned keys, and those have to stay readable. */
+/**
+ * Other programs may have written the signed entries of owned keys, and those have to stay
+ * readable.
+ */
 const LENIENT: JsonReader = {
   isStrict: false,
   bigint: (text) => BigInt(text as string),

@@ -1,7 +1,9 @@
-// Keeps one watch running. It applies the node's patches, continues at another node after a failure, and follows the client's user.
+// Keeps one watch running. It applies the node's patches, continues at another node after a
+// failure, and follows the client's user.
 //
-// Each round of the loop is one request, for one user. The round ends when the node fails or sends nonsense, when the signature or the JWT
-// is too old, or when the user changes. The next round resumes from the last state, unless that was another user's.
+// Each round of the loop is one request, for one user. The round ends when the node fails or sends
+// nonsense, when the signature or the JWT is too old, or when the user changes. The next round
+// resumes from the last state, unless that was another user's.
 import { extended } from '@halley/model/conflict'
 import { recoveryOf } from '@halley/model/recovery'
 import { causeOf } from '@halley/model/retries'
@@ -13,7 +15,9 @@ import { pauseAfter } from './recovery.ts'
 import { States } from './states.ts'
 import type { Signed } from './user.ts'
 
-/** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
+/**
+ * A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes.
+ */
 const SIGNED_MS = 240_000
 
 type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
@@ -29,7 +33,10 @@ export interface Watched<State> {
 
 /** What a watch needs of its client. */
 export interface Watcher {
-  /** Sends a request, signed if the client has a user. @throws HalleyError if it ends with an error */
+  /**
+   * Sends a request, signed if the client has a user.
+   * @throws HalleyError if it ends with an error
+   */
   ask(http: HttpRequest, signed: Signed, terms: RequestOptions): Promise<unknown>
   readonly isSigned: boolean
   readonly jwts: Jwts | undefined
@@ -61,7 +68,10 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #failures = 0
   /** The consumer has seen an error since the last state. */
   #isInterrupted = false
-  /** The method has thrown after it read other instances, so the last state is no longer shown with errors. */
+  /**
+   * The method has thrown after it read other instances, so the last state is no longer shown with
+   * errors.
+   */
   #isWithdrawn = false
   #silence: ReturnType<typeof setTimeout> | undefined
   /** Why a node has had no room for the watch since its last answer. */
@@ -93,7 +103,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
       while (!this.#isStopped) {
         this.#round = new AbortController()
         const error = await this.#ask(request).catch((error) => this.#failed(error))
-        // A new user's round begins at once. Any other begins after a pause, which has its own controller so that a stop or a new user can end it.
+        // A new user's round begins at once. Any other begins after a pause, which has its own
+        // controller so that a stop or a new user can end it.
         if (this.#isStopped || this.#hasNewLogin) continue
         this.#round = new AbortController()
         const { signal } = this.#round
@@ -150,7 +161,9 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.#silence = setTimeout(report, timeoutMs)
   }
 
-  /** @throws HalleyError JWT_UNAVAILABLE, or what the function has thrown at the start of the watch */
+  /**
+   * @throws HalleyError JWT_UNAVAILABLE, or what the function has thrown at the start of the watch
+   */
   async #jwtOf(jwts: Jwts): Promise<string | undefined> {
     try {
       const { timeoutMs } = this.#client
@@ -161,7 +174,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
       const { jwt, identity, error } = jwts.latest
       if (identity === undefined) throw error
       this.#identity = identity
-      // During a slow renewal, later calls of the function may have returned the expired JWT, or another user's.
+      // During a slow renewal, later calls of the function may have returned the expired JWT, or
+      // another user's.
       return identityOf(own) === identity ? own : jwt
     } catch (error) {
       if (!this.#hasBegun && this.#refusals === 0) throw error
@@ -171,7 +185,10 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     }
   }
 
-  /** Ends the round when the user changes. A failure of the function `jwt` may mean a sign-out too, so the watch then waits until the user is known. */
+  /**
+   * Ends the round when the user changes. A failure of the function `jwt` may mean a sign-out too,
+   * so the watch then waits until the user is known.
+   */
   #loginChanged(): void {
     if (this.#identity === undefined) return
     const { identity } = (this.#client.jwts as Jwts).latest
@@ -186,8 +203,10 @@ export class Watch<State extends { readonly error?: HalleyError }> {
 
   /**
    * Decides what follows a failed round. Returns the error if the consumer has been shown it.
-   * - Retried silently: refused patches, a first expiry of a renewable JWT, and a lost node or leader. `#silence` reports an outage that lasts.
-   * - Shown and retried: a failure of the function `jwt`, and an error that may pass, once the watch has had an answer or has shown an error.
+   * - Retried silently: refused patches, a first expiry of a renewable JWT, and a lost node or
+   *   leader. `#silence` reports an outage that lasts.
+   * - Shown and retried: a failure of the function `jwt`, and an error that may pass, once the
+   *   watch has had an answer or has shown an error.
    * @throws any other error, which ends the watch
    */
   #failed(error: unknown): HalleyError | undefined {

@@ -1,4 +1,5 @@
-// A client behind a proxy that stalls, joins, splits and resets at random. Each reported result is checked against what the node did.
+// A client behind a proxy that stalls, joins, splits and resets at random. Each reported result is
+// checked against what the node did.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -27,7 +27,10 @@ const BROWSER = (process.env.PATH ?? '')
 /** Why pages cannot be tested on this machine, or false if they can. */
 export const NO_BROWSER = !BROWSER && 'there is no chromium on the PATH'
 
-/** To the browser, this name is another machine, so a page there is no secure context. It leads to 127.0.0.1. */
+/**
+ * To the browser, this name is another machine, so a page there is no secure context. It leads to
+ * 127.0.0.1.
+ */
 export const INSECURE_HOST = 'laptop.test'
 
 /** A server for an application's page. */

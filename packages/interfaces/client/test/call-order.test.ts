@@ -1,4 +1,5 @@
-// One client's calls on one instance run in the order in which they were made: three real nodes, whose gateways a test can give faults.
+// One client's calls on one instance run in the order in which they were made: three real nodes,
+// whose gateways a test can give faults.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
@@ -34,7 +35,10 @@ interface Log {
   next(): number
 }
 
-/** Makes calls that write, read and throw, without waiting. Each result shows how many writes ran before it. */
+/**
+ * Makes calls that write, read and throw, without waiting. Each result shows how many writes ran
+ * before it.
+ */
 async function checkOrder(log: Remote<Log>, calls = 40): Promise<void> {
   let count = 0
   const wanted: number[] = []

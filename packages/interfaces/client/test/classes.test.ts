@@ -1,5 +1,5 @@
-// Classes of both kinds, through the client and by HTTP: four real nodes with N=3, tokens, an identity provider, and a proxy in front of
-// each node.
+// Classes of both kinds, through the client and by HTTP: four real nodes with N=3, tokens, an
+// identity provider, and a proxy in front of each node.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
@@ -65,7 +65,10 @@ async function reaches(results: AsyncGenerator<Watched<number>>, value: number):
   }
 }
 
-/** On busy cores, a client may leave a node that is slow to answer its ping. It then reports TIMEOUT, which is not the node's verdict. */
+/**
+ * On busy cores, a client may leave a node that is slow to answer its ping. It then reports
+ * TIMEOUT, which is not the node's verdict.
+ */
 function refusalOf(attempt: () => Promise<unknown>): Promise<HalleyError> {
   return until(() =>
     attempt().then(

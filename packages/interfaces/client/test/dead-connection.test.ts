@@ -95,7 +95,9 @@ async function startSite(t: TestContext) {
     connection,
     lines,
     isUp: true,
-    /** Discards all that is sent on the present connections, and returns the client's side of each. */
+    /**
+     * Discards all that is sent on the present connections, and returns the client's side of each.
+     */
     cut(): Socket[] {
       for (const { near, far } of lines) for (const socket of [near, far]) socket.unpipe().resume()
       return lines.map(({ near }) => near)

@@ -1,5 +1,5 @@
-// Every kind of request, on every way that it can take: signed or not, through each interface, asked at the coordinator, at another home and
-// at a node without a copy, in both placements.
+// Every kind of request, on every way that it can take: signed or not, through each interface,
+// asked at the coordinator, at another home and at a node without a copy, in both placements.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
@@ -24,7 +24,10 @@ const CODE = `export default {
 
 interface Asked {
   readonly method: 'get' | 'watch' | 'put' | 'set' | 'deploy' | 'delete'
-  /** The state that an earlier watch has left at the node. A watch may begin with it, until the homes' notices arrive. */
+  /**
+   * The state that an earlier watch has left at the node. A watch may begin with it, until the
+   * homes' notices arrive.
+   */
   readonly after?: Value
   readonly options?: {
     readonly value?: Value

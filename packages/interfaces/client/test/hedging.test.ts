@@ -1,4 +1,5 @@
-// Ordered requests while nodes fail. Most tests put several gateways in front of one real node, and give some of them a fault.
+// Ordered requests while nodes fail. Most tests put several gateways in front of one real node, and
+// give some of them a fault.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -117,7 +118,8 @@ test('a first get that took nothing does not count once a second attempt may tak
 test('without a majority anywhere, the error says so, and whether the request may still take effect', async (t) => {
   const refusing = await serve(t, { get: () => Promise.reject(noMajority()) })
   const doubting = await serve(t, { get: () => Promise.reject(noMajority({ outcome: 'unknown' })) })
-  // With `wait`, only the retries have a time limit, so a busy machine cannot end the call before its first answer.
+  // With `wait`, only the retries have a time limit, so a busy machine cannot end the call before
+  // its first answer.
   const get = (nodes: string[]) => connect(t, nodes, 100).get('key', { wait: '1m' })
   await assert.rejects(get([refusing]), { code: 'NO_MAJORITY', details: {} })
   await assert.rejects(get([doubting, refusing]), {

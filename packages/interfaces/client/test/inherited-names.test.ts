@@ -1,4 +1,5 @@
-// Names that every object inherits, wherever a client chooses a name: each is an ordinary name, or is refused with a proper error.
+// Names that every object inherits, wherever a client chooses a name: each is an ordinary name, or
+// is refused with a proper error.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'

@@ -1,4 +1,5 @@
-// A user's signature names the key space, so a node on the way cannot send a request to the object of the same name in the other one.
+// A user's signature names the key space, so a node on the way cannot send a request to the object
+// of the same name in the other one.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// One list of cases against both key spaces: four real nodes with N=3, tokens, and a proxy with a path prefix in front of each.
+// One list of cases against both key spaces: four real nodes with N=3, tokens, and a proxy with a
+// path prefix in front of each.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'

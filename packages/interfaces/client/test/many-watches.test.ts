@@ -43,7 +43,9 @@ function controlTimeout(t: TestContext): () => void {
 
 const NOTE = 'a long note '.repeat(30)
 
-/** Counts how often a whole result is parsed. Clients get only patches, so it is for a comparison. */
+/**
+ * Counts how often a whole result is parsed. Clients get only patches, so it is for a comparison.
+ */
 function countComparisons(t: TestContext): () => number {
   const parse = t.mock.method(JSON, 'parse')
   const isResult = (text: string): boolean => text.startsWith(`{"note":"${NOTE}`)
@@ -60,7 +62,8 @@ for (const space of ['always-writable', 'ordered'])
     )
     await nextOfAll(watches)
     const comparisons = countComparisons(t)
-    // The results of the two spaces must differ, or the second test would find the first one's patch.
+    // The results of the two spaces must differ, or the second test would find the first one's
+    // patch.
     const changed = { note: NOTE, n: space }
     await objects.set('board', changed)
     assert.deepEqual(await nextOfAll(watches), Array(5).fill(changed))

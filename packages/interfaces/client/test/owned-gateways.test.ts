@@ -1,4 +1,5 @@
-// An owned key that is read through several gateways, of which some withhold entries, forge them, or fail.
+// An owned key that is read through several gateways, of which some withhold entries, forge them,
+// or fail.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SignedEntry } from '@halley/model/entries'

@@ -1,4 +1,5 @@
-// What guests, strangers and peers can make a node do with an owned key, and how its owner gets the room back. Both nodes are homes.
+// What guests, strangers and peers can make a node do with an owned key, and how its owner gets the
+// room back. Both nodes are homes.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import {
@@ -58,7 +59,10 @@ function entriesOf(user: User, key: string, length: number, terms: Partial<Signe
   )
 }
 
-/** The code that the request ends with, and the signature checks and validator runs that it costs the home. */
+/**
+ * The code that the request ends with, and the signature checks and validator runs that it costs
+ * the home.
+ */
 async function costOf(request: () => Promise<string>): Promise<[string, number, number]> {
   const counted = () => home.node.status().counters
   const { ownedSignatures: signatures = 0, ownedValidations: runs = 0 } = counted()

@@ -1,4 +1,5 @@
-// What a put to an owned key sends to the homes, and what the caches of nodes and clients must not confuse.
+// What a put to an owned key sends to the homes, and what the caches of nodes and clients must not
+// confuse.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { decodeEntries, encodeValue, ownedKey, ownedRecord, type SignedEntry } from '@halley/model'
@@ -16,7 +17,10 @@ function entryOf(name: string, terms: Partial<SignedEntry> = {}): Promise<Signed
   return sign(ann, KEY, { author: ann.id, name, seq: 1, kind: 'value', body: '1', ...terms })
 }
 
-/** Starts a network whose key has rules and the entry `old`. `sent` gets the writes of the first home from then on. */
+/**
+ * Starts a network whose key has rules and the entry `old`. `sent` gets the writes of the first
+ * home from then on.
+ */
 async function network(t: TestContext, count: number, quorum: CreateNodeOptions) {
   const tuning = { replicaTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS }
   const nodes = await startModifiedNodes(count, { ...quorum, tuning })
@@ -98,7 +102,10 @@ test('a caller that changes the entries of a response changes nothing in the nod
   assert.deepEqual(entries, await first.node.owned.read(KEY))
 })
 
-/** A client whose gateway adds each write to `shown`. `checked` gets the names whose signatures it checks. */
+/**
+ * A client whose gateway adds each write to `shown`. `checked` gets the names whose signatures it
+ * checks.
+ */
 function clientOf(shown: SignedEntry[]) {
   const checked: string[] = []
   const source = {

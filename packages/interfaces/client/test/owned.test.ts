@@ -1,5 +1,5 @@
-// Owned keys with real nodes, signatures and validators. The first of four nodes is the gateway, and the others are the homes of each key.
-// Two of these can be made to lie.
+// Owned keys with real nodes, signatures and validators. The first of four nodes is the gateway,
+// and the others are the homes of each key. Two of these can be made to lie.
 import assert from 'node:assert/strict'
 import { after, beforeEach, type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'

@@ -1,4 +1,5 @@
-// `usePaginatedQuery` is typed from its query function. The compiler checks this file: each `@ts-expect-error` fails the build if its line compiles.
+// `usePaginatedQuery` is typed from its query function. The compiler checks this file: each
+// `@ts-expect-error` fails the build if its line compiles.
 import { indexes, query } from '@halley/aso'
 import type { Client } from '../src/index.ts'
 import { usePaginatedQuery } from '../src/react/index.ts'

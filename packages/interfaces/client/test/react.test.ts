@@ -1,4 +1,5 @@
-// The hooks of halley-dht/react: rendered on a server, and then hydrated in strict mode in a browser, with a real node.
+// The hooks of halley-dht/react: rendered on a server, and then hydrated in strict mode in a
+// browser, with a real node.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Reads of other instances on real nodes: in each thread of the sandbox, and as the client and its hooks see a refusal.
+// Reads of other instances on real nodes: in each thread of the sandbox, and as the client and its
+// hooks see a refusal.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Calls whose request or answer is lost on the way to a real node. packages/dht/request-path/test/repeats.test.ts has nodes that fail.
+// Calls whose request or answer is lost on the way to a real node.
+// packages/dht/request-path/test/repeats.test.ts has nodes that fail.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { on, once } from 'node:events'

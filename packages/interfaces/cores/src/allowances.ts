@@ -1,13 +1,18 @@
-// Ranks a node's limits for the Raft groups. Only the leader can serve an ordered object, so a leader that refuses a request because of a limit
-// hands its group to a member that allows more (ordered/order/src/groups/allowances.ts).
+// Ranks a node's limits for the Raft groups. Only the leader can serve an ordered object, so a
+// leader that refuses a request because of a limit hands its group to a member that allows more
+// (ordered/order/src/groups/allowances.ts).
 import type { ObjectLimits } from '@halley/model'
 import type { Allowances } from '@halley/order'
 import type { NodeOptions } from './options.ts'
 
-/** How much the node allows before it fails with each code, as a number to compare with other nodes'. */
+/**
+ * How much the node allows before it fails with each code, as a number to compare with other
+ * nodes'.
+ */
 export function allowancesOf(options: NodeOptions): Allowances {
   const { limits, deployedLimits = limits } = options
-  // One integer that grows with each of the limits: the sum of their logarithms. A lower bound is passed as a divisor, since less of it allows more.
+  // One integer that grows with each of the limits: the sum of their logarithms. A lower bound is
+  // passed as a divisor, since less of it allows more.
   const rank = (...values: number[]): number =>
     Math.round(
       1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0)

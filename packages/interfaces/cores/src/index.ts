@@ -1,4 +1,5 @@
-// @halley/cores: connects the cores into one node. It also exports what a driver needs from each core. Start reading at node.ts.
+// @halley/cores: connects the cores into one node. It also exports what a driver needs from each
+//   core. Start reading at node.ts.
 export {
   isGossip,
   type PeerVersions,

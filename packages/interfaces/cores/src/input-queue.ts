@@ -1,10 +1,13 @@
-// The queue of inputs (inputs.ts) that wait for the node's state machine, and the order in which it gets them. The driver and the simulator
-// share this queue.
+// The queue of inputs (inputs.ts) that wait for the node's state machine, and the order in which it
+// gets them. The driver and the simulator share this queue.
 //
-// Inputs keep their order, with two exceptions. Both keep a node that was paused from writing for clients that have given up meanwhile:
+// Inputs keep their order, with two exceptions. Both keep a node that was paused from writing for
+// clients that have given up meanwhile:
 //
-//   time.resumed   comes first, so that each queued write has to ask its client's node for permission (request/permission.ts).
-//   client.gone    overtakes everything but its own request and `time.resumed`, so that this permission is refused.
+//   time.resumed   comes first, so that each queued write has to ask its client's node for
+//                  permission (request/permission.ts).
+//   client.gone    overtakes everything but its own request and `time.resumed`, so that this
+//                  permission is refused.
 import type { Input } from './inputs.ts'
 
 export class InputQueue {
@@ -21,7 +24,10 @@ export class InputQueue {
     }
   }
 
-  /** Adds inputs at the front of the queue: those that a starting node has to get before anything else. */
+  /**
+   * Adds inputs at the front of the queue: those that a starting node has to get before anything
+   * else.
+   */
   prepend(inputs: readonly Input[]): void {
     this.#inputs.unshift(...inputs)
   }

@@ -1,8 +1,11 @@
-// Connects the `order` core, which replicates ordered objects with Raft, to the other cores. The `objects` core runs an ordered object's
-// events like any others, but their reads, writes and answers go to the group's leader instead of to replication and the coordinator.
+// Connects the `order` core, which replicates ordered objects with Raft, to the other cores. The
+// `objects` core runs an ordered object's events like any others, but their reads, writes and
+// answers go to the group's leader instead of to replication and the coordinator.
 //
-// `order` calls `run` for each event, which becomes a turn: one execution in the objects core, known by its number. `serves` then answers that turn's
-// effects from its `OrderedEvent`, until `respond` or `ended`. The other direction is `start`, which passes a request of this node to `order`.
+// `order` calls `run` for each event, which becomes a turn: one execution in the objects core,
+// known by its number. `serves` then answers that turn's effects from its `OrderedEvent`, until
+// `respond` or `ended`. The other direction is `start`, which passes a request of this node to
+// `order`.
 import type { Membership } from '@halley/membership'
 import {
   bareKey,
@@ -59,7 +62,10 @@ export interface OrderedInit
   readonly disk: OrderDisk
   readonly replication: Pick<Replication, 'nodesOf' | 'background'>
   readonly membership: () => Membership | undefined
-  /** The nodes that have to agree on creating the groups. In a ring, the ring's members are used instead. */
+  /**
+   * The nodes that have to agree on creating the groups. In a ring, the ring's members are used
+   * instead.
+   */
   readonly electorate: () => Electorate
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
   readonly isMisfit: () => boolean
@@ -69,7 +75,10 @@ export interface OrderedInit
   readonly clocks: ClusterClocks
   /** Answers a request that began with `start`. */
   readonly answer: (id: number, response: ClientResponse) => void
-  /** Delivers a handler's late reply (`comet.reply`) to an earlier caller, once the event is committed. */
+  /**
+   * Delivers a handler's late reply (`comet.reply`) to an earlier caller, once the event is
+   * committed.
+   */
   readonly reply: (effect: ObjectsEffect & { type: 'reply' }) => void
   /** A watched key may have changed. */
   readonly onChange: (key: Key) => void
@@ -137,7 +146,8 @@ export class Ordered {
       electorate: () => {
         const electorate = init.electorate()
         if (membership() === undefined) return electorate
-        // A node that has lost its database has also lost the ring's member list, so the nodes that it has met count too.
+        // A node that has lost its database has also lost the ring's member list, so the nodes that
+        // it has met count too.
         const met = electorate.mayHaveForgotten
           ? electorate.nodes.filter((node) => !hasLeft(node))
           : []
@@ -171,7 +181,10 @@ export class Ordered {
     return this.#init.membership()?.joined ?? []
   }
 
-  /** Why a member that is up must not leave the ring: the groups could not replace it, and would survive fewer failures without it. */
+  /**
+   * Why a member that is up must not leave the ring: the groups could not replace it, and would
+   * survive fewer failures without it.
+   */
   refusalToLeave(member: NodeId): Failure | undefined {
     const members = this.#ringMembers
     const survived = (nodes: number): number =>
@@ -244,7 +257,8 @@ export class Ordered {
 
   #stop(done: (left: number) => void): void {
     const { isOpenNetwork, quorum } = this.#init.options
-    // An operator who chooses an N that survives no failure accepts the outage of a restart. Otherwise each restart would move all the node's groups.
+    // An operator who chooses an N that survives no failure accepts the outage of a restart.
+    // Otherwise each restart would move all the node's groups.
     if (!isOpenNetwork && failuresSurvived(quorum.n) === 0) done(0)
     else if (this.order === undefined) done(0)
     else this.order.stop(done)
@@ -255,7 +269,10 @@ export class Ordered {
     return this.#events.get(turn)?.isBatchSound() ?? true
   }
 
-  /** Executes an effect of the objects core. Returns false if the effect does not belong to an ordered event, or is for the sandbox. */
+  /**
+   * Executes an effect of the objects core. Returns false if the effect does not belong to an
+   * ordered event, or is for the sandbox.
+   */
   serves(effect: ObjectsEffect): boolean {
     const { objects, now, reply } = this.#init
     const { turn } = effect
@@ -270,7 +287,8 @@ export class Ordered {
         return true
       }
       case 'permit':
-        // No permission is needed: the group remembers the requests that it has executed, so no write happens twice.
+        // No permission is needed: the group remembers the requests that it has executed, so no
+        // write happens twice.
         objects.permitted(turn, true)
         return true
       case 'commit': {

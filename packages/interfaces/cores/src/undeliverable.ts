@@ -7,8 +7,9 @@ const ANSWERS = new Set<Message['type']>(['response', 'record', 'records', 'same
 const QUESTIONS = new Set<Message['type']>(['request', 'write', 'read', 'read-many'])
 
 /**
- * Replaces a message that cannot be sent with a failure, so that nobody waits for a timeout. If the message is an answer, the peer gets the
- * failure. If it starts an RPC, this node does. For any other message, the peer counts as lost.
+ * Replaces a message that cannot be sent with a failure, so that nobody waits for a timeout. If the
+ * message is an answer, the peer gets the failure. If it starts an RPC, this node does. For any
+ * other message, the peer counts as lost.
  */
 export function undeliverable(
   to: NodeId,

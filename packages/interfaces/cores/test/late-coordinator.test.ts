@@ -19,7 +19,10 @@ const OK: ClientResponse = {
 /** A get that needs its coordinator. */
 const GET: ClientRequest = { op: 'get', key: 'k', source: true }
 
-/** Node A has forwarded a request. `step` returns what it then sends to peers and answers to its client. */
+/**
+ * Node A has forwarded a request. `step` returns what it then sends to peers and answers to its
+ * client.
+ */
 function forwarded(request: ClientRequest, list: readonly string[], down?: string) {
   const node = new Node({
     self: 'A',

@@ -10,7 +10,10 @@ import { Order } from '../src/raft.ts'
 
 const MAKER: Input = { type: 'order.creationFacts', creator: 'A', isAlone: true }
 
-/** Whether a lone node begins to create its groups for a put, if it gets these inputs before the core. */
+/**
+ * Whether a lone node begins to create its groups for a put, if it gets these inputs before the
+ * core.
+ */
 function createsGroups(...early: Input[]): boolean {
   const options = { ...NODE_DEFAULTS, quorum: { n: 1, r: 1, w: 1 } }
   const node = new Node({ self: 'A', actor: actor('a'), boot: 4_096, secret: 'A', options })

@@ -1,5 +1,5 @@
-// A node that leaves the ring is gone only when nothing in flight can still store a copy there. Its disk and its peer answer when the test
-// says so.
+// A node that leaves the ring is gone only when nothing in flight can still store a copy there. Its
+// disk and its peer answer when the test says so.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import {

@@ -1,4 +1,5 @@
-// A node that asks for ever new keys in a network of a million nodes meets ever new peers. Once its caches are full, it stops growing.
+// A node that asks for ever new keys in a network of a million nodes meets ever new peers. Once its
+// caches are full, it stops growing.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setFlagsFromString } from 'node:v8'

@@ -1,4 +1,5 @@
-// A node that does not fit into its cluster coordinates nothing, because others would not see what it writes.
+// A node that does not fit into its cluster coordinates nothing, because others would not see what
+// it writes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -1,4 +1,5 @@
-// The serial by which the versions that two coordinators write for one put are known as one request.
+// The serial by which the versions that two coordinators write for one put are known as one
+// request.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -1,4 +1,5 @@
-// An ordered request whose bytes are still crossing a slow line. `npm run nat -- slow-requests` has a real one.
+// An ordered request whose bytes are still crossing a slow line. `npm run nat -- slow-requests` has
+// a real one.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue, orderedKey } from '@halley/model'
@@ -9,7 +10,10 @@ import { Node } from '../src/node.ts'
 import { NODE_DEFAULTS } from '../src/options.ts'
 import { Order } from '../src/raft.ts'
 
-/** Node A has sent a put to the leader B. Returns a function that gives A an input, and returns the types of its messages to B's group. */
+/**
+ * Node A has sent a put to the leader B. Returns a function that gives A an input, and returns the
+ * types of its messages to B's group.
+ */
 function withPutInFlight(): (input: Input, now: number) => string[] {
   const options = { ...NODE_DEFAULTS, isClosed: true }
   const node = new Node({ Order, self: 'A', actor: actor('a'), boot: 0, secret: 'A', options })

@@ -1,13 +1,16 @@
-// The path of a request through the gateway, and the types along it. A route is a function from a Call (any request, not only the call of a
-// method) to an Answer (the response), and knows nothing about the transport. A token's "right" is what the manual calls its scope.
+// The path of a request through the gateway, and the types along it. A route is a function from a
+// Call (any request, not only the call of a method) to an Answer (the response), and knows nothing
+// about the transport. A token's "right" is what the manual calls its scope.
 //
 //   connections/    accept sockets, and enforce the limits on connections and memory
 //   adapters/       turn a request into a Call:    fastify.ts        any HTTP request
 //                                                  fast-path.ts      a repeated simple request
 //                                                  socket-session.ts a message on a WebSocket
-//   access/         admit.ts decides whether the request may run: stopping, Host and Origin, token, right
-//                   limited.ts refuses it if it is too large to parse, and visits.ts keeps a visitor to its share of the CPU
-//   routes/         check the Call (parsing/), ask the node, and return an Answer or throw (errors/)
+//   access/         admit.ts decides whether the request may run: stopping, Host and Origin, token,
+//                   right limited.ts refuses it if it is too large to parse, and visits.ts keeps a
+//                   visitor to its share of the CPU
+//   routes/         check the Call (parsing/), ask the node, and return an Answer or throw
+//                   (errors/)
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
@@ -27,7 +30,10 @@ export interface Call {
   /** Identifies the request in the logs. */
   readonly id: string
   readonly method: string
-  /** The description of the route, which lists the query parameters and body properties that are allowed. */
+  /**
+   * The description of the route, which lists the query parameters and body properties that are
+   * allowed.
+   */
   readonly about: RouteDescription
   /** The parameters in the path, in order: percent-decoded, but not yet validated. */
   readonly params: readonly string[]
@@ -37,7 +43,10 @@ export interface Call {
   readonly headers: Readonly<IncomingHttpHeaders>
   /** Undefined if the body is empty. */
   readonly body: Body | undefined
-  /** For a class that answers HTTP: the whole URL, the instance's part of its path, and the headers as they came. */
+  /**
+   * For a class that answers HTTP: the whole URL, the instance's part of its path, and the headers
+   * as they came.
+   */
   readonly original?: {
     readonly url: string
     readonly path: string
@@ -53,17 +62,32 @@ export interface Call {
   readonly socket?: { readonly request: number; readonly rooms: JoinedRooms }
   /** For a join: charges the emits of its connection to the client's share of the CPU. */
   readonly meter?: JoinOptions['meter']
-  /** Whether the client's token has only the right `call` or `owned`. A token can change while a watch runs. */
+  /**
+   * Whether the client's token has only the right `call` or `owned`. A token can change while a
+   * watch runs.
+   */
   readonly isVisitor: () => boolean
-  /** For a right that depends on more than the route. @throws GatewayError unless the client's token has it now */
+  /**
+   * For a right that depends on more than the route.
+   * @throws GatewayError unless the client's token has it now
+   */
   readonly requireRight: (right: Right) => void
-  /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
+  /**
+   * Creates a signal that aborts if the client stops waiting. It is a function because gets need
+   * none, and signals are expensive.
+   */
   readonly signal: () => AbortSignal
-  /** Whether the client has disconnected, or has cancelled the request. Absent for a request of this process. */
+  /**
+   * Whether the client has disconnected, or has cancelled the request. Absent for a request of this
+   * process.
+   */
   readonly isGone?: () => boolean
   /** After `isGone`, over HTTP: finds out whether the client has closed only its sending side. */
   readonly isReceiving?: () => Promise<boolean>
-  /** Tells the client that a method has run, and will reply later. Absent unless the client has asked for such messages (adapters/socket-frames.ts). */
+  /**
+   * Tells the client that a method has run, and will reply later. Absent unless the client has
+   * asked for such messages (adapters/socket-frames.ts).
+   */
   readonly onWaiting?: (() => void) | undefined
 }
 
@@ -102,7 +126,10 @@ export interface Answer {
   readonly content?: string | Buffer | Readable
   /** The states of a watched object. Each adapter streams them in its own format. */
   readonly changes?: AsyncGenerator<State, void, void>
-  /** For a join: resolves with its last answer, when the client has left the room. adapters/socket-rooms.ts sends the earlier ones. */
+  /**
+   * For a join: resolves with its last answer, when the client has left the room.
+   * adapters/socket-rooms.ts sends the earlier ones.
+   */
   readonly rest?: Promise<Answer>
 }
 

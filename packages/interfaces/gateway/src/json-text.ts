@@ -1,15 +1,21 @@
-// Lets the body of an answer hold a large value that is JSON text already (routes/json-forms.ts). The adapters write bodies with `stringify`,
-// which copies that text into its place.
+// Lets the body of an answer hold a large value that is JSON text already (routes/json-forms.ts).
+// The adapters write bodies with `stringify`, which copies that text into its place.
 import { randomUUID } from 'node:crypto'
 import type { WrittenJson } from '@halley/model'
 
-/** Stands in for a text while the body is serialized. It is random and no client ever sees it, so no value can contain it. */
+/**
+ * Stands in for a text while the body is serialized. It is random and no client ever sees it, so no
+ * value can contain it.
+ */
 const PLACEHOLDER = randomUUID()
 
 /** The texts of the body that is being written, in order. */
 let texts: string[] | undefined
 
-/** A thousand results may arrive together, before the first is sent. So many characters of them stay on the heap. */
+/**
+ * A thousand results may arrive together, before the first is sent. So many characters of them stay
+ * on the heap.
+ */
 const KEPT_CHARACTERS = 16 * 1024 * 1024
 
 /** The characters of all texts in this iteration of the event loop. */

@@ -1,4 +1,5 @@
-// One list of cases, run against each of the three adapters: fastify, the fast path and the WebSocket.
+// One list of cases, run against each of the three adapters: fastify, the fast path and the
+// WebSocket.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { writeFile } from 'node:fs/promises'
@@ -22,7 +23,9 @@ interface Request {
 interface Case extends Request {
   /** Runs after the client has connected. */
   readonly before?: (served: Served, setTokens: (text: string) => Promise<void>) => unknown
-  /** The request that opens the connection of the fast path. Default: a get with the same headers. */
+  /**
+   * The request that opens the connection of the fast path. Default: a get with the same headers.
+   */
   readonly first?: Request
   /** The fast path answers this case itself. It passes all others to fastify. */
   readonly isFast?: boolean

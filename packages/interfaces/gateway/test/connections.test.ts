@@ -1,4 +1,5 @@
-// Connections that clients keep: nobody's request goes into one that is being closed, and none keeps others out.
+// Connections that clients keep: nobody's request goes into one that is being closed, and none
+// keeps others out.
 import assert from 'node:assert/strict'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
-// What the gateway does for the console. packages/tools/console tests the console itself, with real nodes.
+// What the gateway does for the console. packages/tools/console tests the console itself, with real
+// nodes.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { createNode } from 'halley'

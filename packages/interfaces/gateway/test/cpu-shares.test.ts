@@ -7,7 +7,9 @@ interface Flood {
   readonly inputMs: number
   readonly workMs?: number
   readonly fails?: boolean
-  /** From the start of one request to that of the next. Default: as fast as the node serves them. */
+  /**
+   * From the start of one request to that of the next. Default: as fast as the node serves them.
+   */
   readonly everyMs?: number
   /** Makes a light request on a connection of its own, all the time. */
   readonly other?: string | undefined
@@ -15,7 +17,10 @@ interface Flood {
 
 const [WARM_MS, RUN_MS] = [5_000, 65_000]
 
-/** Returns the share of the time that the flood took after its start, and its refusals. The other client is never delayed. */
+/**
+ * Returns the share of the time that the flood took after its start, and its refusals. The other
+ * client is never delayed.
+ */
 function run(
   { inputMs, workMs = 0, fails = false, everyMs = 0, other }: Flood,
   shares = new Shares(),

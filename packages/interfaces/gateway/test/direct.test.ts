@@ -1,4 +1,5 @@
-// The usual requests go straight to the driver. A copy of a node has no such way, so a gateway on the copy shows what the answers have to be.
+// The usual requests go straight to the driver. A copy of a node has no such way, so a gateway on
+// the copy shows what the answers have to be.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -57,7 +58,9 @@ const UNUSUAL: readonly Request[] = [
   ['HEAD', 'counter']
 ]
 
-/** Sends the requests to a new node, and returns the answers without what differs between two nodes. */
+/**
+ * Sends the requests to a new node, and returns the answers without what differs between two nodes.
+ */
 async function answersTo(
   t: TestContext,
   requests: readonly Request[],

@@ -1,4 +1,5 @@
-// Refusals that are sent while the client still sends: they reach the client, and no client holds the node for long.
+// Refusals that are sent while the client still sends: they reach the client, and no client holds
+// the node for long.
 import assert from 'node:assert/strict'
 import { type IncomingMessage, request } from 'node:http'
 import { Socket } from 'node:net'

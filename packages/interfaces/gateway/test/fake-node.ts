@@ -1,4 +1,5 @@
-// A HalleyNode without a network: it answers what the test tells it to, and remembers what it was asked.
+// A HalleyNode without a network: it answers what the test tells it to, and remembers what it was
+// asked.
 
 import { DECODER } from '@halley/model'
 import { asConflict } from '@halley/model/conflict'

@@ -1,4 +1,5 @@
-// Clients that close their sending side after their requests, and still read (RFC 9112, section 9.6).
+// Clients that close their sending side after their requests, and still read (RFC 9112, section
+// 9.6).
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// What HTTP clients see of ordered objects, at two gateways of real nodes. packages/interfaces/client/test/key-spaces.test.ts covers WebSockets.
+// What HTTP clients see of ordered objects, at two gateways of real nodes.
+// packages/interfaces/client/test/key-spaces.test.ts covers WebSockets.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Real nodes that are short of CPU. dht/model/test/request-queue.test.ts has the rules of the queue.
+// Real nodes that are short of CPU. dht/model/test/request-queue.test.ts has the rules of the
+// queue.
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
 import { after, before, type TestContext, test } from 'node:test'
@@ -16,7 +17,8 @@ let log = ''
 before(async () => {
   processes = await Processes.create()
   const alone = ['--n', '1', '--r', '1', '--w', '1']
-  // If the node stalls for four seconds during the surge, the default number of connections runs out, and clients get 503.
+  // If the node stalls for four seconds during the surge, the default number of connections runs
+  // out, and clients get 503.
   const flags = [...alone, '--http-connections', '8192']
   node = await processes.start('a', undefined, flags, { onError: (text) => (log += text) })
   await put('plain', { value: 1 })
@@ -27,7 +29,10 @@ const put = (key: string, body: object) =>
   ask(node.http, 'PUT', `/v1/objects/${key}`, { headers: JSON_BODY, body: JSON.stringify(body) })
 const getOf = (key: string): string => `GET /v1/objects/${key} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`
 
-/** A node is behind after 250 ms, counted from the next sample of its meter. At rest, that is up to 750 ms away. */
+/**
+ * A node is behind after 250 ms, counted from the next sample of its meter. At rest, that is up to
+ * 750 ms away.
+ */
 const NOTICED_PAUSE_MS = 1_100
 
 async function whilePaused<T>(act: () => T, ms = 900): Promise<T> {
@@ -104,7 +109,10 @@ test('a burst succeeds although the node takes seconds to accept its connections
   assert.deepEqual(new Set((await answers).map(({ status }) => status)), new Set([200]))
 })
 
-/** Adds 200 clients a second, which never give up waiting. Each asks again once it is served, so the backlog grows on a machine of any speed. */
+/**
+ * Adds 200 clients a second, which never give up waiting. Each asks again once it is served, so the
+ * backlog grows on a machine of any speed.
+ */
 async function startSurge(t: TestContext) {
   // The node takes far longer to write this value as JSON than the client takes to drop it.
   await put('costly', { value: Array.from({ length: 20_000 }, (_, at) => ({ at })) })
@@ -163,7 +171,8 @@ test('a lasting surge gets BUSY, and the operator sees it while it lasts', async
     () => /short of CPU/.test(log) && statuses.has(429),
     'a refusal, and the line in the log'
   )
-  // An earlier test may have caused that line. The problem then appears only at the node's next health check.
+  // An earlier test may have caused that line. The problem then appears only at the node's next
+  // health check.
   await until(async () => (await problems()).includes('overloaded'), 'the problem')
   assert.ok((await metric('halley_busy_clients_total')) > 0)
   assert.ok((await metric('halley_cpu_wait_seconds')) > 0)

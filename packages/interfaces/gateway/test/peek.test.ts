@@ -1,4 +1,5 @@
-// HEAD requests and If-Match at a real node: they use nothing up, and give away nothing that a get would have to pay for.
+// HEAD requests and If-Match at a real node: they use nothing up, and give away nothing that a get
+// would have to pay for.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'

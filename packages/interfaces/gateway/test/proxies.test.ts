@@ -1,4 +1,5 @@
-// Proxies in front of the gateway: whom the handlers see as the client, and which host names and pages are accepted.
+// Proxies in front of the gateway: whom the handlers see as the client, and which host names and
+// pages are accepted.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { namedProxies } from '../src/access/proxies.ts'

@@ -1,4 +1,5 @@
-// The table of retries agrees with the HTTP statuses, which are all that a client in another language has.
+// The table of retries agrees with the HTTP statuses, which are all that a client in another
+// language has.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { causeOf, effectOf, retryOf } from '@halley/model/retries'

@@ -1,4 +1,5 @@
-// Rights last only as long as their token: what is in flight ends when the token is removed or downgraded.
+// Rights last only as long as their token: what is in flight ends when the token is removed or
+// downgraded.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
@@ -8,7 +9,10 @@ import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT, WRITTEN } from './fake-node.ts'
 import { bearer, connected, fileOf, opened, served } from './served.ts'
 
-/** A gateway with the tokens `kept` and `lost`, whose watches and gets continue until they are ended. */
+/**
+ * A gateway with the tokens `kept` and `lost`, whose watches and gets continue until they are
+ * ended.
+ */
 async function guarded(t: TestContext) {
   const tokens = await fileOf(t, 'operate kept\noperate lost')
   const serving = await served(t, {}, { tokens })

@@ -1,4 +1,5 @@
-// Every right against every route and every generated method, on every transport. A new route or method needs a row here.
+// Every right against every route and every generated method, on every transport. A new route or
+// method needs a row here.
 
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
@@ -17,7 +18,10 @@ import { startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
 import { ask as askHttp, bearer, fileOf, JSON_BODY, opened, served } from './served.ts'
 
-/** Each token is named after its right. `call` names the classes of these tests, and `other` another one. */
+/**
+ * Each token is named after its right. `call` names the classes of these tests, and `other` another
+ * one.
+ */
 const TOKENS =
   'monitor monitor\nread read\nwrite write\noperate operate\nowned owned\ncall:x,pay,site call\ncall:y other\n'
 const HOLDERS = ['none', 'unknown', 'monitor', 'read', 'write', 'operate', 'owned', 'call', 'other']
@@ -344,7 +348,9 @@ export default class Site extends Room {
   journal() { return 'an ordinary method' }
 }`
 
-/** Who may call each method of a run, and who may watch it. Of the users, `allow` refuses only bo. */
+/**
+ * Who may call each method of a run, and who may watch it. Of the users, `allow` refuses only bo.
+ */
 const RUN_METHODS = {
   start: { POST: [...WRITE, 'call'], GET: [...WRITE, 'call'] },
   signal: { POST: [...WRITE, 'call'], GET: [...WRITE, 'call'] },

@@ -1,4 +1,5 @@
-// A gateway over a fake node for one test, and three ways to talk to it: with HTTP, over a WebSocket, and with bytes of one's own.
+// A gateway over a fake node for one test, and three ways to talk to it: with HTTP, over a
+// WebSocket, and with bytes of one's own.
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { type Agent, request } from 'node:http'

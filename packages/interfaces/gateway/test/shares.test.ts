@@ -1,4 +1,5 @@
-// One address cannot take all connections or all memory. The addresses here are those that a named proxy forwards.
+// One address cannot take all connections or all memory. The addresses here are those that a named
+// proxy forwards.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'

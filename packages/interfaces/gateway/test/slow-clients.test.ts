@@ -1,4 +1,5 @@
-// A client that reads slowly keeps its connection, however long an answer takes. One that has stopped loses it.
+// A client that reads slowly keeps its connection, however long an answer takes. One that has
+// stopped loses it.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import fs from 'node:fs/promises'
@@ -46,7 +47,8 @@ for (const [what, path] of [
       socket.send(JSON.stringify({ id: 1, path }))
       await until(() => answers.length === 1)
       assert.equal(answers[0]?.body.value, value)
-      // The node sees only the pongs, so this client is as slow as one that reaches a ping every 30 s.
+      // The node sees only the pongs, so this client is as slow as one that reaches a ping every
+      // 30 s.
       for (let check = 0; check < 20; check++) {
         if (check < pingsInAnswer) await new Promise((resolve) => socket.pong('', true, resolve))
         // The pong arrives before a later connection does.

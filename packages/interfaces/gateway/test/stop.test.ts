@@ -8,7 +8,10 @@ import { type Gateway, startGateway } from '../src/start.ts'
 import { FakeNode, GOT } from './fake-node.ts'
 import { ask, connected, type Served, served } from './served.ts'
 
-/** A gateway that no timeout helps to stop. Its stop ends only if it closes each connection by itself. */
+/**
+ * A gateway that no timeout helps to stop. Its stop ends only if it closes each connection by
+ * itself.
+ */
 function servedPatiently(t: TestContext): Promise<Served> {
   for (const limit of ['graceMs', 'keepAliveMs'] as const)
     t.mock.property(GATEWAY_LIMITS as Record<typeof limit, number>, limit, 10 * LIMIT_MS)

@@ -1,4 +1,5 @@
-// What a client gets before it has shown a token: a few kilobytes and a few seconds, and nobody else's connection.
+// What a client gets before it has shown a token: a few kilobytes and a few seconds, and nobody
+// else's connection.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'

@@ -1,4 +1,5 @@
-// HTTPS: with a certificate that openssl makes for the test, and with one that replaces it while the gateway runs.
+// HTTPS: with a certificate that openssl makes for the test, and with one that replaces it while
+// the gateway runs.
 import assert from 'node:assert/strict'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'

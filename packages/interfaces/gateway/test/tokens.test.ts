@@ -1,4 +1,5 @@
-// Tokens: what each right allows, how a file of them may be written, and what a change of the file does.
+// Tokens: what each right allows, how a file of them may be written, and what a change of the file
+// does.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { rm, writeFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// Clients that do not read a page's files share them with the node's cache, and are charged for those that have left it.
+// Clients that do not read a page's files share them with the node's cache, and are charged for
+// those that have left it.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'

@@ -1,4 +1,5 @@
-// The right `call`: how it is written, and that it allows nothing but its classes' methods, on any route.
+// The right `call`: how it is written, and that it allows nothing but its classes' methods, on any
+// route.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { parseTokens } from '../src/access/tokens.ts'

@@ -1,4 +1,5 @@
-// Visitors are charged for what their requests cause at a real node. The shares' clock stands still, so nothing is paid back.
+// Visitors are charged for what their requests cause at a real node. The shares' clock stands
+// still, so nothing is paid back.
 
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'

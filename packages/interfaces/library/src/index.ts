@@ -1,4 +1,5 @@
-// halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api/api.ts.
+// halley: the library. It assembles a node from the cores, and connects them to disk, network and
+// sandbox. Start reading at api/api.ts.
 export type { Storable } from '@halley/aso'
 export type { Remote, RemoteQueries, Watched } from '@halley/aso/remote'
 export type {

@@ -1,4 +1,5 @@
-// The names that users sign for. packages/interfaces/client/test/user.test.ts has clusters with different ids.
+// The names that users sign for. packages/interfaces/client/test/user.test.ts has clusters with
+// different ids.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Audience } from '../src/auth/audience.ts'

@@ -1,4 +1,5 @@
-// Messages of background work reach the cores in slices, and the messages of requests overtake them.
+// Messages of background work reach the cores in slices, and the messages of requests overtake
+// them.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'

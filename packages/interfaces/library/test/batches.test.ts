@@ -1,4 +1,5 @@
-// Several invocations of one object as one job of the sandbox, in the node's thread and on a worker.
+// Several invocations of one object as one job of the sandbox, in the node's thread and on a
+// worker.
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
 import { decodeValue, encodeValue, type Key, NO_ATTACHMENTS, type Value } from '@halley/model'

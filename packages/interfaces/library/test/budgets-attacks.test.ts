@@ -22,7 +22,10 @@ async function codeOf(asked: Promise<unknown>): Promise<string> {
   }
 }
 
-/** Loading the code takes of the node's share too, and more of it on a busy machine: then the put is refused for a while. */
+/**
+ * Loading the code takes of the node's share too, and more of it on a busy machine: then the put is
+ * refused for a while.
+ */
 async function store(client: Client, key: string, code: string): Promise<void> {
   for (;;) {
     const answer = await codeOf(client.put(key, { code }))

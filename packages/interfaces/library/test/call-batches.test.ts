@@ -1,4 +1,5 @@
-// Calls that come together run as a batch. Whatever they do, the result has to be that of the same calls made one at a time.
+// Calls that come together run as a batch. Whatever they do, the result has to be that of the same
+// calls made one at a time.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { classCode, MERGING } from '../../../../test/support/class-code.ts'
@@ -68,7 +69,8 @@ describe('a batch of calls', () => {
   async function observe(name: string, id: string, calls: readonly Call[], together: boolean) {
     const node = nodes.at('a')
     await node.classes.call(name, id, 'add')
-    // With a key, a call that a slow node sends again does not run twice, even if it changes nothing.
+    // With a key, a call that a slow node sends again does not run twice, even if it changes
+    // nothing.
     const call = ([method, args, options]: Call, at: number) =>
       node.classes
         .call(name, id, method, args, { ...options, idempotencyKey: `${name} ${id} ${at}` })

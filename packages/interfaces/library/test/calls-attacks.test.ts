@@ -1,5 +1,6 @@
-// Objects that would spread, multiply or never end by talking to others: each fizzles out within its budget, and the counts show
-// how far it came. What is attacked with capabilities is in replies.test.ts.
+// Objects that would spread, multiply or never end by talking to others: each fizzles out within
+// its budget, and the counts show how far it came. What is attacked with capabilities is in
+// replies.test.ts.
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -107,7 +108,8 @@ test('an amplifier asks as many nodes as its budget has operations, and those no
     'callsOverspent'
   )
   const ran = invocations(net) - before
-  // Three nodes a time, as often as that fits into 20; each asked once, and refused when it would ask on.
+  // Three nodes a time, as often as that fits into 20; each asked once, and refused when it would
+  // ask on.
   assert.ok(calls <= BUDGET)
   assert.ok(ran <= 5 + BUDGET)
   assert.ok(refused > 0 && overspent > 0)

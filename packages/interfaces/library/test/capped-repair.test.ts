@@ -1,4 +1,5 @@
-// An operator who has lowered `transfersAtOnce` for a slow line gets no more copies in flight than that.
+// An operator who has lowered `transfersAtOnce` for a slow line gets no more copies in flight than
+// that.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { record } from '../../../dht/model/test/words.ts'

@@ -1,4 +1,5 @@
-// Budgets bound strangers' code. A class or a deploy is an operator's only where no stranger can run a node.
+// Budgets bound strangers' code. A class or a deploy is an operator's only where no stranger can
+// run a node.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Counter, counterCode } from '../../../../test/support/class-code.ts'

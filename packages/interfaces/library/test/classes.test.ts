@@ -1,4 +1,5 @@
-// What classes need of real nodes: announcements, the disk, and exports. The test network has the rest (packages/measuring/testing/test).
+// What classes need of real nodes: announcements, the disk, and exports. The test network has the
+// rest (packages/measuring/testing/test).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Counter, counterCode, MERGING } from '../../../../test/support/class-code.ts'

@@ -1,4 +1,5 @@
-// The wall clock jumps by more than an hour, forwards and backwards: nodes find each other as before, and destroy nothing.
+// The wall clock jumps by more than an hour, forwards and backwards: nodes find each other as
+// before, and destroy nothing.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// In a cluster with a secret, an object can get new code through any node, also when the node that put its code is gone.
+// In a cluster with a secret, an object can get new code through any node, also when the node that
+// put its code is gone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventually } from '../../../../test/support/wait.ts'

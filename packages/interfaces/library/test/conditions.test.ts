@@ -1,4 +1,5 @@
-// Puts and deletes on conditions, by the library: nodes with real cores, over the memory twins of network and storage.
+// Puts and deletes on conditions, by the library: nodes with real cores, over the memory twins of
+// network and storage.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusters } from './memory-cluster.ts'

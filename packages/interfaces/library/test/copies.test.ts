@@ -1,4 +1,5 @@
-// Data folders are read without a node: all of a network's together, and damaged ones as far as possible.
+// Data folders are read without a node: all of a network's together, and damaged ones as far as
+// possible.
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

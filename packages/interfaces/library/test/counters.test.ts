@@ -1,4 +1,5 @@
-// Every name that a node can count is counted by somebody, belongs to one part, and is told from the start.
+// Every name that a node can count is counted by somebody, belongs to one part, and is told from
+// the start.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// What a delete tells the object that it is about, and deletes by the handlers of others; with the real sandbox over the memory twins.
+// What a delete tells the object that it is about, and deletes by the handlers of others; with the
+// real sandbox over the memory twins.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { createOperatorKey, Operators, signCode } from '@halley/local-client'

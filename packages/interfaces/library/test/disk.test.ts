@@ -1,4 +1,5 @@
-// The storage as the cores see it: what a store writes is what a load, the index and the next start find.
+// The storage as the cores see it: what a store writes is what a load, the index and the next start
+// find.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Input } from '@halley/cores'

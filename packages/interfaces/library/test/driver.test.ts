@@ -87,7 +87,8 @@ test('a sweep lets the event loop run between the pages of the index', async (t)
     await Promise.all(keys.map((key) => client.set(key, 1, { ttl: '2m' })))
     await Promise.all(keys.map((key) => client.set(key, 2)))
   }
-  // The clock says that ten minutes have passed, and each cell of a page seems to take a millisecond.
+  // The clock says that ten minutes have passed, and each cell of a page seems to take a
+  // millisecond.
   const [wall, now, scan] = [
     Date.now,
     performance.now.bind(performance),
@@ -114,7 +115,8 @@ test('a sweep lets the event loop run between the pages of the index', async (t)
 test('a failed assertion is logged and counted, and the node keeps running', async () => {
   await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 } })
   const { client, driver, logged, node, id } = cluster.member(0)
-  // Only a faulty driver gives two requests the same number. The second is refused at once, so the answer to the first is one too many.
+  // Only a faulty driver gives two requests the same number. The second is refused at once, so the
+  // answer to the first is one too many.
   const input = { type: 'client.request', id: 1_000, request: { op: 'get', key: 'k' } } as const
   driver.feed({ ...input, caller: { id } })
   driver.feed({ ...input, caller: { id, proof: 'none' } })

@@ -1,4 +1,5 @@
-// The metadata of merges grows even if an object does not, so it must not count against the storage limits.
+// The metadata of merges grows even if an object does not, so it must not count against the storage
+// limits.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { indexKey, indexValue, type Key, readIndexEntry } from '@halley/model'
@@ -10,7 +11,10 @@ const LIMIT = 10_000
 const QUORUM = { n: 3, r: 3, w: 3 }
 const FULL = { code: 'STORAGE_EXCEEDED' }
 
-/** A put of a number sets the length of the text. Each put replaces the timer by one with another name, which the history remembers. */
+/**
+ * A put of a number sets the length of the text. Each put replaces the timer by one with another
+ * name, which the history remembers.
+ */
 const CODE = `export default {
   text: 'x'.repeat(600),
   round: 100,

@@ -1,4 +1,5 @@
-// A get that is answered from memory is answered as its handler would have answered it, to the last count, and nothing else is.
+// A get that is answered from memory is answered as its handler would have answered it, to the last
+// count, and nothing else is.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { Logs } from '@halley/local-client'

@@ -6,12 +6,10 @@ import { judgeGroups } from '../src/health/groups.ts'
 
 /** `A b C`: capitals are current, and the others silent. */
 function members(text: string): GroupMember[] {
-  return text
-    .split(' ')
-    .map((name) => ({
-      node: name.toUpperCase(),
-      state: name === name.toUpperCase() ? 'current' : 'silent'
-    }))
+  return text.split(' ').map((name) => ({
+    node: name.toUpperCase(),
+    state: name === name.toUpperCase() ? 'current' : 'silent'
+  }))
 }
 
 function judged(text: string, rest: Partial<GroupView> = {}, down = '') {

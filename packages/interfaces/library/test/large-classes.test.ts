@@ -1,4 +1,5 @@
-// The largest code and the largest state of a class pass through all layers of real nodes: the log, receipts, watches, exports and disks.
+// The largest code and the largest state of a class pass through all layers of real nodes: the log,
+// receipts, watches, exports and disks.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CLASS_BYTES, DEPLOYED_CLASS_BYTES } from '@halley/model'

@@ -1,4 +1,5 @@
-// A node lints the code of strangers, so the work has to stay within its limits. aso/test/lint.test.ts shows that it is linear.
+// A node lints the code of strangers, so the work has to stay within its limits.
+// aso/test/lint.test.ts shows that it is linear.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Linter } from '../src/api/linter.ts'

@@ -1,4 +1,5 @@
-// What a node knows about the versions of members, also of those that are down, and which versions it refuses.
+// What a node knows about the versions of members, also of those that are down, and which versions
+// it refuses.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { formatPeerVersion, OLDEST_PEER, OWN_LEVEL } from '@halley/model'

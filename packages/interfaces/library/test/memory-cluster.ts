@@ -1,4 +1,5 @@
-// Nodes with real cores, driver and client over the memory twins of network and storage, in one process.
+// Nodes with real cores, driver and client over the memory twins of network and storage, in one
+// process.
 import { after, before, type TestContext } from 'node:test'
 import { wallMs } from '@halley/clock'
 import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/cores'

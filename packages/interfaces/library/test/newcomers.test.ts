@@ -1,4 +1,5 @@
-// Real newcomers to an open network. Nodes that listen on `localhost` by its name count as reachable by strangers.
+// Real newcomers to an open network. Nodes that listen on `localhost` by its name count as
+// reachable by strangers.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
@@ -16,7 +17,10 @@ async function start(t: TestContext, options: CreateNodeOptions): Promise<Halley
   return node
 }
 
-/** A lone home whose network is old enough to put newcomers on probation. Its cores read the time only when they get an input. */
+/**
+ * A lone home whose network is old enough to put newcomers on probation. Its cores read the time
+ * only when they get an input.
+ */
 async function startEstablished(t: TestContext, options: CreateNodeOptions): Promise<HalleyNode> {
   const home = await start(t, { ...options, tuning: { probationMs: 1 } })
   await setTimeout(2)

@@ -1,4 +1,5 @@
-// Operators can raise the limits of objects. What was accepted stays usable at nodes with lower limits.
+// Operators can raise the limits of objects. What was accepted stays usable at nodes with lower
+// limits.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

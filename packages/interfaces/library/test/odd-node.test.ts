@@ -1,4 +1,5 @@
-// One of three nodes declines some or all requests. The others serve them, and no two nodes decide about one object at once.
+// One of three nodes declines some or all requests. The others serve them, and no two nodes decide
+// about one object at once.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import type { NodeOptions } from '@halley/cores'

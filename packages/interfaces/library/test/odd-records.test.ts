@@ -1,4 +1,5 @@
-// Records that only a faulty peer would send. A node stores states without decoding them, so it can hold one that is not CBOR.
+// Records that only a faulty peer would send. A node stores states without decoding them, so it can
+// hold one that is not CBOR.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeMessage, type ObjectRecord } from '@halley/model'

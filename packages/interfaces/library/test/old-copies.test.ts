@@ -1,4 +1,5 @@
-// `local` never goes back in time: a node on a backup, a copy or a snapshot of its data folder begins without it.
+// `local` never goes back in time: a node on a backup, a copy or a snapshot of its data folder
+// begins without it.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { cp, rename } from 'node:fs/promises'
@@ -16,7 +17,10 @@ import { clusters } from './memory-cluster.ts'
 const GETS = 'export default { onGet() { local.gets = (local.gets ?? 0) + 1; return local.gets } }'
 const ALONE = { n: 1, r: 1, w: 1, workers: 0 }
 
-/** Runs a node on the folder for one get. Returns the count in its `local`, and whether the node said that it dropped any. */
+/**
+ * Runs a node on the folder for one get. Returns the count in its `local`, and whether the node
+ * said that it dropped any.
+ */
 async function count(
   data: string,
   options: CreateNodeOptions = {},

@@ -1,4 +1,5 @@
-// Unknown options of createNode, and values of the wrong type, as a program without types gives them.
+// Unknown options of createNode, and values of the wrong type, as a program without types gives
+// them.
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'

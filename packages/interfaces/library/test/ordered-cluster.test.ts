@@ -1,4 +1,5 @@
-// The groups of ordered objects among real nodes: their founding, their members, and their recovery.
+// The groups of ordered objects among real nodes: their founding, their members, and their
+// recovery.
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -148,7 +149,8 @@ test('a lost majority refuses until it is recovered; then revisions grow, and th
   await using nodes = new Nodes()
   await nodes.start('abc')
   await nodes.found()
-  // A member counts as current while it lacks the last heartbeat's entries. Without b, c is sure to have this one.
+  // A member counts as current while it lacks the last heartbeat's entries. Without b, c is sure to
+  // have this one.
   await nodes.stop('b')
   assert.equal(await nodes.draw('a'), 1)
   await nodes.start('b')

@@ -1,4 +1,5 @@
-// Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have forgotten something must not vote.
+// Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have
+// forgotten something must not vote.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -14,7 +15,10 @@ import type { ExportedSend } from '../src/index.ts'
 import { readCopies, readSends, saveCopy } from '../src/internal.ts'
 import { damage, IMPATIENT, Nodes, PRECIOUS } from './ordered-nodes.ts'
 
-/** Saves the folder of a node that runs. The returned function puts that in place of the folder, once the node has stopped. */
+/**
+ * Saves the folder of a node that runs. The returned function puts that in place of the folder,
+ * once the node has stopped.
+ */
 type Saving = (nodes: Nodes, name: string) => Promise<() => Promise<void>>
 
 function saving(save: (nodes: Nodes, name: string, to: string) => Promise<void>): Saving {

@@ -1,4 +1,5 @@
-// What objects can do, in the ordered key space of one cluster of four real nodes. One of them is no member of a given group.
+// What objects can do, in the ordered key space of one cluster of four real nodes. One of them is
+// no member of a given group.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { orderedKey } from '@halley/model'

@@ -1,4 +1,5 @@
-// What an operator sees of ordered objects without asking for them: real faults move the status, from which the metrics are read.
+// What an operator sees of ordered objects without asking for them: real faults move the status,
+// from which the metrics are read.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classCode } from '../../../../test/support/class-code.ts'

@@ -1,4 +1,5 @@
-// Real nodes with data folders, for the tests of ordered objects. Few groups and short times keep the tests cheap.
+// Real nodes with data folders, for the tests of ordered objects. Few groups and short times keep
+// the tests cheap.
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
 import { readFile, rm, writeFile } from 'node:fs/promises'
@@ -129,7 +130,10 @@ export class Nodes {
     return groups
   }
 
-  /** Waits until the leaders have spread, which each does once its members have been the same for three seconds. */
+  /**
+   * Waits until the leaders have spread, which each does once its members have been the same for
+   * three seconds.
+   */
   async settled(): Promise<void> {
     let [former, since] = ['', 0]
     await until(async () => {
@@ -139,7 +143,9 @@ export class Nodes {
     }, 'the leaders to stay')
   }
 
-  /** Creates the object `tickets`, and waits for whole groups, and for a ring that has every node. */
+  /**
+   * Creates the object `tickets`, and waits for whole groups, and for a ring that has every node.
+   */
   async found(members = 3): Promise<void> {
     const knowsAll = (node: HalleyNode): boolean =>
       (node.ring()?.members.length ?? this.all.length) >= this.all.length

@@ -1,4 +1,5 @@
-// One node lacks a setting that the others have. The objects that it coordinates or leads behave as everywhere else.
+// One node lacks a setting that the others have. The objects that it coordinates or leads behave as
+// everywhere else.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -42,7 +43,8 @@ for (const how of ['a webhook', 'a fetch'])
     t.after(() => server.close().closeAllConnections())
     await once(server, 'listening')
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-    // A leader hands over only to a member that it has heard within `electionMs`, which has to hold on a busy machine too.
+    // A leader hands over only to a member that it has heard within `electionMs`, which has to hold
+    // on a busy machine too.
     await using nodes = new Nodes({ tuning: { orderedGroups: 1, electionMs: 5_000 } })
     await nodes.start('abc')
     await nodes.found()

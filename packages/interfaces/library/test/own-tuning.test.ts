@@ -1,4 +1,5 @@
-// One node of an open network has its own tuning. The objects that it coordinates behave as everywhere else.
+// One node of an open network has its own tuning. The objects that it coordinates behave as
+// everywhere else.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { NodeOptions } from '@halley/cores'

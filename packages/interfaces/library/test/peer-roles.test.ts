@@ -1,4 +1,5 @@
-// What a peer gets from nodes without a secret. The nodes listen on `localhost` by its name, so they count as reachable by strangers.
+// What a peer gets from nodes without a secret. The nodes listen on `localhost` by its name, so
+// they count as reachable by strangers.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { EVERYWHERE, encodeValue, type Message, type ObjectRecord } from '@halley/model'

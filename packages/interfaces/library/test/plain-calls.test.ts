@@ -1,5 +1,6 @@
-// A node sends a small call and its result to another node without reading its bytes back first (ordered/order/src/wire/group-messages.ts). The
-// receiver drops a packet that it cannot read, so no caller may be able to make one.
+// A node sends a small call and its result to another node without reading its bytes back first
+// (ordered/order/src/wire/group-messages.ts). The receiver drops a packet that it cannot read, so
+// no caller may be able to make one.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { IDEMPOTENCY_KEY_CHARACTERS, KEY_BYTES, PAYLOAD_BYTES, WAIT_MS } from '@halley/model'

@@ -1,4 +1,5 @@
-// What is known of a storage's copies without reading them: it is what the storage would say, and it is bounded.
+// What is known of a storage's copies without reading them: it is what the storage would say, and
+// it is bounded.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bytesByOwner, digestOf, type IndexMark, keyBytes, type ObjectRecord } from '@halley/model'

@@ -1,4 +1,5 @@
-// Requests that are followed through the network have a line in the log of each node that they touch.
+// Requests that are followed through the network have a line in the log of each node that they
+// touch.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

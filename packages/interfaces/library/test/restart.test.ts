@@ -1,4 +1,5 @@
-// Nodes stop and start again: nobody tells them where the others are, and their folders may be old copies.
+// Nodes stop and start again: nobody tells them where the others are, and their folders may be old
+// copies.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
@@ -24,7 +25,8 @@ for (const placement of ['xor', 'ring']) {
     assert.deepEqual(again.toReversed().map(portOf), ports)
     await readAll(again)
 
-    // One port belongs to another program by now, one node has moved to another machine, and one is where it was.
+    // One port belongs to another program by now, one node has moved to another machine, and one is
+    // where it was.
     await stopAll()
     const other = createServer().listen(ports[0], '127.0.0.1')
     t.after(() => other.close())

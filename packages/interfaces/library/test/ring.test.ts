@@ -1,4 +1,5 @@
-// Whole nodes in a ring: libp2p on loopback, gossip, joining, leaving, and what a data folder remembers of it.
+// Whole nodes in a ring: libp2p on loopback, gossip, joining, leaving, and what a data folder
+// remembers of it.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

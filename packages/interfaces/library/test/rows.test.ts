@@ -1,4 +1,5 @@
-// Rows on real nodes and disks: in workers, in snapshots, when they are damaged, and after their object is gone.
+// Rows on real nodes and disks: in workers, in snapshots, when they are damaged, and after their
+// object is gone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { openLmdbStorage } from '@halley/storage'
@@ -7,7 +8,10 @@ import { orderDisk } from '../src/driver/disk/order-disk.ts'
 import type { HalleyNode } from '../src/index.ts'
 import { Nodes, PRECIOUS } from './ordered-nodes.ts'
 
-/** A put appends rows, or replaces one. A get answers with the number of rows and the last one, or with the row that it names. */
+/**
+ * A put appends rows, or replaces one. A get answers with the number of rows and the last one, or
+ * with the row that it names.
+ */
 const LOG = `export default {
   length: 0,
   onUpdate({ count = 0, size = 0, key, value }) {
@@ -21,7 +25,9 @@ const LOG = `export default {
   }
 }`
 
-/** On a busy machine, the clock would charge the large events here more than the node's usual share. */
+/**
+ * On a busy machine, the clock would charge the large events here more than the node's usual share.
+ */
 const ONE_GROUP = { orderedGroups: 1, handlerPercent: 6_400 }
 
 const create = (node: HalleyNode, key = 'log') =>
@@ -137,7 +143,8 @@ test('a damaged row without another copy fails the events that read it, until it
   await assert.rejects(ordered.get('log', { payload: 'precious' }), { code: 'STORAGE_FAILED' })
   await assert.rejects(ordered.rows('log', { prefix: 'p' }), { code: 'STORAGE_FAILED' })
   assert.equal((await ordered.get('log', { payload: 'other' })).value, 'absent')
-  // The events of a batch read through the first one, so it is not known which of them has met the damage.
+  // The events of a batch read through the first one, so it is not known which of them has met the
+  // damage.
   for (const keys of [
     ['other', 'precious', 'another'],
     ['precious', 'other', 'precious']

@@ -20,7 +20,9 @@ const ALL = [0, 1, 2]
 
 const cluster = clusters()
 
-/** Three nodes that all take part in each request, so that nothing is in flight after its answer. */
+/**
+ * Three nodes that all take part in each request, so that nothing is in flight after its answer.
+ */
 async function three(t: TestContext, tuning = {}): Promise<Cluster> {
   const nodes = cluster(t, { quorum: { n: 3, r: 3, w: 3 }, ...tuning })
   await nodes.member(0).client.put('met', { value: 0 })

@@ -1,4 +1,5 @@
-// A home that the overlay forgets is replaced at once. So a cluster remembers a silent node for as long as it waits for it.
+// A home that the overlay forgets is replaced at once. So a cluster remembers a silent node for as
+// long as it waits for it.
 import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
 import test from 'node:test'

@@ -1,4 +1,5 @@
-// The groups of a node share its storage. A visitor cannot take all of it: when its share is used up, others can still write.
+// The groups of a node share its storage. A visitor cannot take all of it: when its share is used
+// up, others can still write.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'

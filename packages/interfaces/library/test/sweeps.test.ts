@@ -1,4 +1,5 @@
-// Idle instances get the latest version of their class, however they have arrived. No test here calls one after the deploy.
+// Idle instances get the latest version of their class, however they have arrived. No test here
+// calls one after the deploy.
 
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
@@ -28,7 +29,9 @@ async function create(node: HalleyNode): Promise<void> {
     for (const id of IDS) await eventually(() => node.object<Counter>(name, id).add())
 }
 
-/** Waits until the sweeps have ended, and the latest version of each class has this many instances. */
+/**
+ * Waits until the sweeps have ended, and the latest version of each class has this many instances.
+ */
 async function swept(
   { classes }: HalleyNode,
   count = IDS.length,
@@ -115,7 +118,10 @@ test('a sweep waits for the code of imported instances, and overtakes versions t
     assert.equal(await here.object<Counter>(name, 'a').edition(), 2)
 })
 
-/** Makes `z`, a node that the others do not know, and that has instances of version 1 which they have never seen. */
+/**
+ * Makes `z`, a node that the others do not know, and that has instances of version 1 which they
+ * have never seen.
+ */
 async function withAbsentee(nodes: Nodes, names: string): Promise<void> {
   await nodes.start(names)
   await deploy(nodes.at('a'), 1)
@@ -187,7 +193,8 @@ test('a recovery that takes instances back before a sweep begins that again', as
   const groups = await nodes.whole()
   const ids = Array.from({ length: 60 }, (_, at) => `i${at}`)
   for (const id of ids) await deployer.object<Counter>('counter', id).add()
-  // One group loses the two members that have upgraded its instances, and the group of the catalog keeps one that has the deploy.
+  // One group loses the two members that have upgraded its instances, and the group of the catalog
+  // keeps one that has the deploy.
   const membersOf = (key: string) =>
     (groups[groupOf(orderedKey(key), groups.length)]?.members ?? []).map(({ node }) =>
       nodes.nameOf(node)

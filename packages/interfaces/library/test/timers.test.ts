@@ -1,4 +1,5 @@
-// What handlers ask for with comet.setTimer and comet.clearTimer, as the cores take it; and the timers of a storage.
+// What handlers ask for with comet.setTimer and comet.clearTimer, as the cores take it; and the
+// timers of a storage.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counters } from '@halley/local-client'

@@ -1,4 +1,5 @@
-// The order in which validators of owned keys run, with a sandbox whose runs end when the test says so.
+// The order in which validators of owned keys run, with a sandbox whose runs end when the test says
+// so.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'

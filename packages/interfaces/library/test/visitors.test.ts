@@ -1,4 +1,5 @@
-// Real nodes that come and go on an open network. They listen on `localhost` by its name, so they count as reachable by strangers.
+// Real nodes that come and go on an open network. They listen on `localhost` by its name, so they
+// count as reachable by strangers.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'

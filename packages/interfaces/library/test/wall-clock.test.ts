@@ -1,5 +1,5 @@
-// The machine's clock is set, or the machine has slept: what objects see and are told goes by the clock at once. A process that was paused
-// notices it.
+// The machine's clock is set, or the machine has slept: what objects see and are told goes by the
+// clock at once. A process that was paused notices it.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Watching objects through the library: nodes with real cores, driver and sandbox, over the memory twins of network and storage.
+// Watching objects through the library: nodes with real cores, driver and sandbox, over the memory
+// twins of network and storage.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Change } from '@halley/local-client'

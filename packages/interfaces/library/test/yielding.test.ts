@@ -1,4 +1,5 @@
-// A program that reads all objects of a node, page after page, lets the node serve its other clients meanwhile.
+// A program that reads all objects of a node, page after page, lets the node serve its other
+// clients meanwhile.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createNode } from '../src/index.ts'

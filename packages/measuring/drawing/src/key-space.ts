@@ -1,4 +1,5 @@
-// Draws the key space: a circle with the nodes at their positions, and for one key the nodes that hold its copies.
+// Draws the key space: a circle with the nodes at their positions, and for one key the nodes that
+// hold its copies.
 //
 //            ●
 //         ●   \\  ●       ● holds a copy   ○ does not
@@ -24,7 +25,10 @@ export interface KeySpace {
   /** The key whose copies are shown. */
   readonly key?: {
     readonly name: string
-    /** Absent if the key has no place on the circle, as with ring placement. The key is then drawn in the middle. */
+    /**
+     * Absent if the key has no place on the circle, as with ring placement. The key is then drawn
+     * in the middle.
+     */
     readonly position?: number
     /** Ids of the nodes that hold a copy. */
     readonly holders: readonly string[]
@@ -43,7 +47,10 @@ const KEY_RADIUS = 0.7 * RADIUS
 /** With more nodes, only those with a copy have names. */
 const NAMED_NODES = 24
 
-/** The distance between labels, as a fraction of the circle: the width of a name, or less if many have to fit. */
+/**
+ * The distance between labels, as a fraction of the circle: the width of a name, or less if many
+ * have to fit.
+ */
 const NAME_GAP = { wanted: 0.07, least: 0.04 }
 
 /** Large enough for a drawing on a phone. */
@@ -86,7 +93,9 @@ type Point = readonly [x: number, y: number]
 
 const CENTRE: Point = [WIDTH / 2, HEIGHT / 2]
 
-/** Where a position is on a circle. Position 0 is at the top, and positions grow clockwise up to 1. */
+/**
+ * Where a position is on a circle. Position 0 is at the top, and positions grow clockwise up to 1.
+ */
 export function pointAt(position: number, radius: number, [x, y] = CENTRE): Point {
   const angle = 2 * Math.PI * position
   return [round(x + radius * Math.sin(angle)), round(y - radius * Math.cos(angle))]
@@ -136,7 +145,10 @@ function drawKey(
 /** The maximum number of characters of the key that are shown. */
 const KEY_CHARACTERS = 22
 
-/** A line that bends towards the centre, more so the longer it is. The bend distinguishes lines between neighbours from the circle. */
+/**
+ * A line that bends towards the centre, more so the longer it is. The bend distinguishes lines
+ * between neighbours from the circle.
+ */
 function curve([x, y]: Point, [toX, toY]: Point): string {
   const share = Math.hypot(toX - x, toY - y) / (3 * RADIUS)
   const bend = (from: number, to: number, middle: number) =>
@@ -149,7 +161,10 @@ function round(length: number): number {
   return Math.round(10 * length) / 10
 }
 
-/** One hop of a request, with a dot that the page's CSS moves along it. `order` delays the dot, so that the hops play in turn. */
+/**
+ * One hop of a request, with a dot that the page's CSS moves along it. `order` delays the dot, so
+ * that the hops play in turn.
+ */
 function drawHop(from: Point | undefined, to: Point | undefined, order: number): SvgElement {
   if (from === undefined || to === undefined) return element('g', {})
   const way = curve(from, to)
@@ -174,7 +189,10 @@ function drawHop(from: Point | undefined, to: Point | undefined, order: number):
 /** Milliseconds that the page shows a hop. */
 const HOP_MS = 500
 
-/** How a node is marked that is down or sick. The dashes and the word tell them apart without the colour. */
+/**
+ * How a node is marked that is down or sick. The dashes and the word tell them apart without the
+ * colour.
+ */
 function troubleOf({ isUp, ailment }: Place) {
   if (!isUp) return { word: 'down', colour: COLOURS.bad, dashes: '3 2.5', reason: 'down' }
   return ailment === undefined

@@ -1,11 +1,14 @@
-// When the requests of an experiment's workload arrive, and which objects they ask for. The overlay simulation (overlay/workload.ts) and the
-// other runners (script.ts) both use this.
+// When the requests of an experiment's workload arrive, and which objects they ask for. The overlay
+// simulation (overlay/workload.ts) and the other runners (script.ts) both use this.
 import type { Prng } from '@halley/model'
 import type { Phase } from './experiment/settings.ts'
 
 /** The requests of one phase. */
 export interface Demand {
-  /** The time of the next request, or undefined if there are no more. Called at the start of the phase, and once after each request. */
+  /**
+   * The time of the next request, or undefined if there are no more. Called at the start of the
+   * phase, and once after each request.
+   */
   nextAt(now: number, nodesOnline: number): number | undefined
   /** Maps a uniform number from 0 to 1 to an object. */
   objectFor(draw: number): number
@@ -27,7 +30,10 @@ export function createDemand(phase: Phase, beganAt: number, objects: number, ran
   return { nextAt, objectFor: zipf(objects, popularity) }
 }
 
-/** Chooses the i-th object in proportion to 1 / i^exponent. An exponent of 0 gives a uniform distribution. */
+/**
+ * Chooses the i-th object in proportion to 1 / i^exponent. An exponent of 0 gives a uniform
+ * distribution.
+ */
 function zipf(objects: number, exponent: number): (draw: number) => number {
   if (exponent === 0) return (draw) => Math.floor(draw * objects)
   const sums = new Float64Array(objects)

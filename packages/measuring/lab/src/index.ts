@@ -1,4 +1,5 @@
-// The lab: runs experiments on simulated and real networks from one file, and writes the tables and plots that a paper needs.
+// The lab: runs experiments on simulated and real networks from one file, and writes the tables and
+// plots that a paper needs.
 
 export { type CometProgress, evaluateComet } from './comet/evaluation.ts'
 export { isSeries } from './crawl/series/history.ts'

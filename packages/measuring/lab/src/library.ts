@@ -1,4 +1,5 @@
-// `halley-dht/lab`: the interface for protocols (protocols/api.ts), and what a program needs to run experiments and read their results.
+// `halley-dht/lab`: the interface for protocols (protocols/api.ts), and what a program needs to run
+// experiments and read their results.
 
 import { existsSync } from 'node:fs'
 import { basename, extname, resolve } from 'node:path'
@@ -24,7 +25,10 @@ export * from './protocols/api.ts'
 export type { Estimate, LookupRow, NodeRow, Settings, Verdict, Warning }
 
 export interface ExperimentOptions {
-  /** The folder for the results. By default the name of the experiment, and `-results` or `-local-results`. */
+  /**
+   * The folder for the results. By default the name of the experiment, and `-results` or
+   * `-local-results`.
+   */
   readonly out?: string
   /** Whether results of another experiment in that folder may be replaced. */
   readonly replace?: boolean
@@ -66,7 +70,8 @@ export interface VariantResults {
     readonly metrics: Readonly<Record<string, number>>
   }[]
   /**
-   * The mean over the seeds, and half the width of its 95 % confidence interval. Undefined if the metric was not measured.
+   * The mean over the seeds, and half the width of its 95 % confidence interval. Undefined if the
+   * metric was not measured.
    * @throws RangeError if there is no such metric
    */
   readonly estimate: (metric: string) => Estimate | undefined
@@ -81,8 +86,10 @@ interface OfRun {
 
 /**
  * Does what `halley lab run` does. A missed expectation is no error.
- * @param experiment the path of a file, the name of a bundled experiment, or the content of a file as an object
- * @throws ExperimentError, LabError, the signal's reason, or TypeError or RangeError for a wrong option
+ * @param experiment the path of a file, the name of a bundled experiment, or the content of a file
+ *   as an object
+ * @throws ExperimentError, LabError, the signal's reason, or TypeError or RangeError for a wrong
+ *   option
  */
 export async function runExperiment(
   experiment: string | Readonly<Record<string, unknown>>,
@@ -133,7 +140,10 @@ export async function runExperiment(
   return { ...(await readResults(folder)), verdicts: verdictsOf(study) }
 }
 
-/** Removes the line numbers from errors. They refer to YAML that was generated from the caller's object, and would mean nothing to the caller. */
+/**
+ * Removes the line numbers from errors. They refer to YAML that was generated from the caller's
+ * object, and would mean nothing to the caller.
+ */
 function withoutLines<T>(read: () => T): T {
   try {
     return read()

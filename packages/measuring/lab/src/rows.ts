@@ -1,12 +1,16 @@
-// The rows that an experiment's run reports: one for each lookup, and one for each node. They are the same for all three runners (the
-// overlay model, whole simulated nodes and real processes), so results/ can process them alike.
+// The rows that an experiment's run reports: one for each lookup, and one for each node. They are
+// the same for all three runners (the overlay model, whole simulated nodes and real processes), so
+// results/ can process them alike.
 
 import type { Settings } from './experiment/settings.ts'
 import type { DataSummary } from './overlay/data-file.ts'
 
 /** One lookup, or one request for an object. Times are milliseconds since the start of the run. */
 export interface LookupRow {
-  /** The lookup's number in the run, from 0 in order of start. Lookups overlap, and rows are written in order of completion. */
+  /**
+   * The lookup's number in the run, from 0 in order of start. Lookups overlap, and rows are written
+   * in order of completion.
+   */
   readonly lookup: number
   /** When it began. */
   readonly at: number
@@ -22,13 +26,19 @@ export interface LookupRow {
   readonly ms: number
   /** The hops to the answer. 0 if the requester is among the closest nodes. */
   readonly hops: number
-  /** NaN (`null` in files) if a real node does not report it. The same applies to `timeouts` and to a node's `served`. */
+  /**
+   * NaN (`null` in files) if a real node does not report it. The same applies to `timeouts` and to
+   * a node's `served`.
+   */
   readonly requests: number
   /** Requests that got no answer. */
   readonly timeouts: number
   /** The latency divided by that of the direct path to the node that answered, if known. */
   readonly stretch?: number
-  /** How many of the `wanted` nodes were found. Those are the live nodes that are really nearest to the key, or the object's holders. */
+  /**
+   * How many of the `wanted` nodes were found. Those are the live nodes that are really nearest to
+   * the key, or the object's holders.
+   */
   readonly found: number
   /** How many nodes it should have found. */
   readonly wanted: number
@@ -40,11 +50,17 @@ export interface LookupRow {
   readonly missed?: number
   /** For a get: how many concurrent versions its answer has. */
   readonly versions?: number
-  /** With whole simulated nodes: whether an acknowledged put of the object was on no node's disk when the request ended. */
+  /**
+   * With whole simulated nodes: whether an acknowledged put of the object was on no node's disk
+   * when the request ended.
+   */
   readonly isLost?: boolean
   /** For a get that a program answered: the numbers in the answer. */
   readonly numbers?: readonly number[]
-  /** For a get that a program answered: the round trips from the asking node to the nodes that the answer names, in milliseconds. */
+  /**
+   * For a get that a program answered: the round trips from the asking node to the nodes that the
+   * answer names, in milliseconds.
+   */
   readonly named?: readonly number[]
   /** The metrics of a user's protocol, by name. */
   readonly own?: Readonly<Record<string, number>>
@@ -76,15 +92,27 @@ export interface NodeRow {
   readonly stale: readonly number[]
   /** For a crawl: the entries by bucket that may be stale or not. */
   readonly unchecked?: readonly number[]
-  /** Set if its routing table was not measured. `entries` and `stale` are then empty, and count in no metric. */
+  /**
+   * Set if its routing table was not measured. `entries` and `stale` are then empty, and count in
+   * no metric.
+   */
   readonly isTableUnknown?: true
-  /** How many of the nodes that are truly nearest to it are in its routing table: of k, or of its leaf set. */
+  /**
+   * How many of the nodes that are truly nearest to it are in its routing table: of k, or of its
+   * leaf set.
+   */
   readonly near?: number
-  /** How many nodes have it in their routing tables at the end of the run. Absent if it has left before. */
+  /**
+   * How many nodes have it in their routing tables at the end of the run. Absent if it has left
+   * before.
+   */
   readonly known?: number
   /** Objects that it holds. Absent if there are none. */
   readonly stored?: number
-  /** The node's share of the key space, as a multiple of the mean. Absent if it has left, or is responsible for no keys. */
+  /**
+   * The node's share of the key space, as a multiple of the mean. Absent if it has left, or is
+   * responsible for no keys.
+   */
   readonly keys?: number
   /** The relative error of its round-trip estimates. Absent if it has no network coordinates. */
   readonly misjudged?: number
@@ -126,8 +154,9 @@ export interface WantedRow {
   /** Whether the asking node, or an answer, had named it. */
   readonly named: boolean
   /**
-   * Why it was missed, if the steps do not show that. `left`: during the lookup. `displaced`: it holds the object, but others are
-   * responsible for the key. `successors`: the nearest node that was reached has a wrong list of successors.
+   * Why it was missed, if the steps do not show that. `left`: during the lookup. `displaced`: it
+   * holds the object, but others are responsible for the key. `successors`: the nearest node that
+   * was reached has a wrong list of successors.
    */
   readonly cause?: 'left' | 'displaced' | 'successors'
 }
@@ -155,7 +184,9 @@ export interface FailureRow {
 /** What the objects of a run with a program have done. */
 export interface ObjectResults {
   readonly rows: readonly ObjectRow[]
-  /** The share of the objects that the last collection has read. Absent if the run collects nothing. */
+  /**
+   * The share of the objects that the last collection has read. Absent if the run collects nothing.
+   */
   readonly collected?: number
   /** How many objects once answered with none of the rows that they had before. */
   readonly withGaps: number
@@ -174,7 +205,10 @@ export interface Recorder {
   node(row: NodeRow): void
   /** Set only while steps are traced: at the start of a run, and when `why` repeats one. */
   readonly step?: (row: StepRow) => void
-  /** Set only when `why` repeats a run. Receives the `wanted` nodes of each lookup, nearest first, before its LookupRow. */
+  /**
+   * Set only when `why` repeats a run. Receives the `wanted` nodes of each lookup, nearest first,
+   * before its LookupRow.
+   */
   readonly wanted?: (row: WantedRow) => void
   /** Called at the end of a run with a program. */
   readonly objects?: (results: ObjectResults) => void
@@ -186,7 +220,10 @@ export interface Recorder {
   progress(share: number): void
 }
 
-/** Executes one run. For simulated runs, the same settings and seed give the same rows in the same order. */
+/**
+ * Executes one run. For simulated runs, the same settings and seed give the same rows in the same
+ * order.
+ */
 export type Runner = (
   settings: Settings,
   seed: number,

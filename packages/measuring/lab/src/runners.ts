@@ -1,4 +1,5 @@
-// Chooses the runner: a model of the overlay, whole simulated nodes, or real ones. Each runner is loaded when it is needed.
+// Chooses the runner: a model of the overlay, whole simulated nodes, or real ones. Each runner is
+// loaded when it is needed.
 import type { Place } from './experiment/limits.ts'
 import type { Settings } from './experiment/settings.ts'
 import type { Runner } from './rows.ts'

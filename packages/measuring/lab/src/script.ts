@@ -1,6 +1,7 @@
-// The schedule of one run of an experiment: when nodes join and leave, and which requests clients send. Whole simulated nodes (nodes/) and
-// real nodes (local/) follow the same script, so a file and a seed mean the same for both. The overlay model generates its own events,
-// because it has millions.
+// The schedule of one run of an experiment: when nodes join and leave, and which requests clients
+// send. Whole simulated nodes (nodes/) and real nodes (local/) follow the same script, so a file
+// and a seed mean the same for both. The overlay model generates its own events, because it has
+// millions.
 import { createPrng, type Prng } from '@halley/model'
 import { Queue } from '@halley/simulator/queue'
 import { createDemand, type Demand } from './demand.ts'
@@ -15,7 +16,10 @@ import { sessionsFor } from './overlay/trace-fit.ts'
 /** Times are milliseconds since the start of the run. */
 export type ScriptStep = { readonly at: number } & (
   | { readonly type: 'come'; readonly node: number }
-  /** `isLost`: the node does not come back, and its data is lost. `isGraceful`: it shuts down in good order. */
+  /**
+   * `isLost`: the node does not come back, and its data is lost. `isGraceful`: it shuts down in
+   * good order.
+   */
   | {
       readonly type: 'leave'
       readonly node: number
@@ -35,7 +39,10 @@ type ClientOperation =
   | { readonly kind: 'lookup'; readonly draw: number; readonly node?: number }
   | { readonly kind: 'get' | 'put'; readonly object: number }
 
-/** A node that leaves a ring gracefully waits to hand its copies to homes that are down. After this time it is switched off. */
+/**
+ * A node that leaves a ring gracefully waits to hand its copies to homes that are down. After this
+ * time it is switched off.
+ */
 export const HANDOVER_MS = 60_000
 
 export class Script {
@@ -100,7 +107,10 @@ export class Script {
     return this.#isHidden[node] === true
   }
 
-  /** The first nodes in the order in which they join. Those behind NAT come last, because they need a reachable node to dial. */
+  /**
+   * The first nodes in the order in which they join. Those behind NAT come last, because they need
+   * a reachable node to dial.
+   */
   get joinOrder(): number[] {
     return this.first.toSorted((a, b) => Number(this.isHidden(a)) - Number(this.isHidden(b)))
   }
@@ -204,7 +214,8 @@ export class Script {
     const { work } = this.#random
     const { workload, measured: isMeasured } = this.#phase
     this.#scheduleRequest(demand)
-    // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
+    // Always draw the same random numbers, regardless of who is online, so that all variants get
+    // the same keys.
     const [who, draw, how] = [work.next(), work.next(), work.next()]
     const from = this.#online[Math.floor(who * this.#online.length)]
     if (from === undefined) return

@@ -1,5 +1,6 @@
-// Tracks what the clients of an experiment have seen of each object, in order to detect stale reads and to supply the context of each put.
-// A context is the version vector that tells Halley which versions a put replaces. Used with both whole simulated nodes and real ones.
+// Tracks what the clients of an experiment have seen of each object, in order to detect stale reads
+// and to supply the context of each put. A context is the version vector that tells Halley which
+// versions a put replaces. Used with both whole simulated nodes and real ones.
 import { descends, EMPTY_VECTOR, join, type Value, type VersionVector } from '@halley/model'
 
 /** The number of recent puts remembered per object. A get rarely misses more. */
@@ -17,7 +18,10 @@ interface ObjectHistory {
 export class Users {
   readonly #objects = new Map<string, ObjectHistory>()
 
-  /** The context with which a put supersedes all known versions, as if its client had read the object. Undefined if none is known. */
+  /**
+   * The context with which a put supersedes all known versions, as if its client had read the
+   * object. Undefined if none is known.
+   */
   contextOf(key: string): VersionVector | undefined {
     return this.#objects.get(key)?.context
   }

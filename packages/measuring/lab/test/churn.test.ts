@@ -16,7 +16,9 @@ function settingsOf(text: string) {
   return readExperiment(text, '/one.yaml').runs[0]!.settings
 }
 
-/** The departures per node in each of four half hours, and the share of `NODES` online after them. */
+/**
+ * The departures per node in each of four half hours, and the share of `NODES` online after them.
+ */
 function course(fields: string): { readonly departures: number[]; readonly online: number } {
   const churn = createChurn(settingsOf(`churn: { ${fields} }`).churn, NODES, createPrng('steady'))
   const departures = [0, 0, 0, 0]

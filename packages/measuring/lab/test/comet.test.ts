@@ -1,4 +1,5 @@
-// The table of `halley lab comet` compares equal work, and calls only those numbers stated that the paper's text has.
+// The table of `halley lab comet` compares equal work, and calls only those numbers stated that the
+// paper's text has.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { lifetimesPart, memoryPart, throughputPart, trackerPart } from '../src/comet/figures.ts'

@@ -1,6 +1,8 @@
-// Tests the crawler's side of kad-dht against a libp2p node on loopback whose answers the test writes.
+// Tests the crawler's side of kad-dht against a libp2p node on loopback whose answers the test
+// writes.
 //
-// The foreign addresses here are never dialled, even by a faulty crawler: a crawl meets only those with QUIC, for which it has no transport.
+// The foreign addresses here are never dialled, even by a faulty crawler: a crawl meets only those
+// with QUIC, for which it has no transport.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'

@@ -1,4 +1,5 @@
-// Crawls a network in memory at intervals, on a clock that the test sets. Its nodes come and go by a schedule.
+// Crawls a network in memory at intervals, on a clock that the test sets. Its nodes come and go by
+// a schedule.
 import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -177,7 +178,8 @@ it('ends no session while the crawler is offline, from the start of a crawl or f
   let visits = 0
   net.fault = () =>
     net.minute === 10 || (net.minute === 30 && ++visits > 1) ? { outcome: 'TIMEOUT' } : undefined
-  // Each reading is two seconds later, so that the one answer is not recent when the others time out.
+  // Each reading is two seconds later, so that the one answer is not recent when the others time
+  // out.
   let steady = 0
   net.clock.mockImplementation(() => (net.minute === 30 ? ++steady * 2_000 : steady * 2_000))
   assert.equal((await net.run(0, 30)).sessions.open, 3)
@@ -430,7 +432,8 @@ for (const [name, shape, misbehaving] of [
     const MEDIAN_MINUTES = 25
     const random = createPrng(name)
     const everSeen = new Set<{ id: string; from: number; to: number }>()
-    // At each address, a new node takes over when a session ends. The lengths follow a Weibull distribution.
+    // At each address, a new node takes over when a session ends. The lengths follow a Weibull
+    // distribution.
     const sessionFrom = (from: number) => {
       const to = from + MEDIAN_MINUTES * (-Math.log2(1 - random.next())) ** (1 / shape)
       return { id: `until ${to}`, from, to }

@@ -40,7 +40,10 @@ const OBSTACLES: Record<string, Failure['outcome']> = {
   lan: 'OUT_OF_RANGE'
 }
 
-/** Begins at the address `a`. Each visit counts as two requests and one timeout, and one to `ctrl-c` aborts `stop`. */
+/**
+ * Begins at the address `a`. Each visit counts as two requests and one timeout, and one to `ctrl-c`
+ * aborts `stop`.
+ */
 export function walkerOf(network: Network, stop?: AbortController): Walker {
   return {
     start: [{ address: 'a' }],

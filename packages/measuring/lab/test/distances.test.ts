@@ -1,5 +1,5 @@
-// Real local nodes are what the simulation takes them for: an open network, whose datagrams take their time. A busy machine only makes
-// packets later, so no test has an upper bound.
+// Real local nodes are what the simulation takes them for: an open network, whose datagrams take
+// their time. A busy machine only makes packets later, so no test has an upper bound.
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { channel } from 'node:diagnostics_channel'

@@ -1,5 +1,5 @@
-// Runs a small form of each bundled experiment. The published numbers need the full size, so a small form is held to the order of its
-// variants, which the experiment is about.
+// Runs a small form of each bundled experiment. The published numbers need the full size, so a
+// small form is held to the order of its variants, which the experiment is about.
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
@@ -17,7 +17,9 @@ interface SmallForm {
   readonly lookups?: number
   /** Phases are shortened by this factor. */
   readonly shorter?: number
-  /** The metric rises from each of these variants to the next. Without them, all variants are run. */
+  /**
+   * The metric rises from each of these variants to the next. Without them, all variants are run.
+   */
   readonly rising?: readonly [metric: string, ...variants: string[]]
   /** The metric of the first variant lies between these. */
   readonly between?: readonly [metric: string, low: number, high: number]
@@ -114,7 +116,8 @@ async function measure(
 
 const listed = await listExperiments()
 
-// Churn takes longer than all others together. nodes.test.ts also runs whole nodes that come and go.
+// Churn takes longer than all others together. nodes.test.ts also runs whole nodes that come and
+// go.
 for (const { name, experiment } of listed)
   test(
     forReleaseIf(name === 'churn', `a small form of ${name} measures what it expects`),

@@ -1,5 +1,5 @@
-// A run in a live network loses no observation, and passes no earlier one off as new. The network is a stand-in, whose objects get a row
-// with each get. The command's test has real nodes.
+// A run in a live network loses no observation, and passes no earlier one off as new. The network
+// is a stand-in, whose objects get a row with each get. The command's test has real nodes.
 import assert from 'node:assert/strict'
 import {
   appendFileSync,
@@ -81,7 +81,10 @@ function setUp(t: TestContext) {
       read(...path, 'rows.csv')
         .match(/\d+$/gm)
         ?.map(Number),
-    /** Leaves the folder and the objects as they are at the first call of the hook, as kill -9 would. */
+    /**
+     * Leaves the folder and the objects as they are at the first call of the hook, as kill -9
+     * would.
+     */
     killAt: async (hook: 'onLogs' | 'onDelete', fields: string) => {
       const copy = join(room, 'copy')
       let left: typeof objects | undefined

@@ -1,5 +1,6 @@
-// Validates the overlay model against real nodes of kad-dht on loopback: the same ids, the same tables, the same keys. For each lookup, the
-// model gets the tables that the real nodes have at that moment.
+// Validates the overlay model against real nodes of kad-dht on loopback: the same ids, the same
+// tables, the same keys. For each lookup, the model gets the tables that the real nodes have at
+// that moment.
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
 import { readExperiment } from '../src/experiment/read.ts'
@@ -16,7 +17,8 @@ const K = 4
 /** A node may take so long to answer on a busy machine. One that is late would count as silent. */
 const PATIENT_MS = 120_000
 
-// Two bits for four buckets, so that tables hold up to 16 of the 32 nodes, and lookups have something to find out.
+// Two bits for four buckets, so that tables hold up to 16 of the 32 nodes, and lookups have
+// something to find out.
 const { settings } = readExperiment(
   `nodes: ${NODES}
 latency: { model: constant, roundTrip: 100 ms }
@@ -118,8 +120,9 @@ class Figures {
 const drawn = simulate(KadDht)
 
 /**
- * Simulates the lookup of a real node. The model chooses node and key itself, so the real network is mapped onto its choice: the nodes are
- * renumbered, and all ids are XORed with one mask, which preserves distances and buckets.
+ * Simulates the lookup of a real node. The model chooses node and key itself, so the real network
+ * is mapped onto its choice: the nodes are renumbered, and all ids are XORed with one mask, which
+ * preserves distances and buckets.
  */
 function model(tables: readonly (readonly number[])[], from: number, key: number): LookupRow {
   const mask = key ^ (Number.parseInt(drawn.key, 16) >>> 2)

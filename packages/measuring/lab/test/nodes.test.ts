@@ -1,4 +1,5 @@
-// Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and unsupported settings.
+// Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and
+// unsupported settings.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -45,7 +46,8 @@ describe('whole simulated nodes', () => {
       const told = steps.filter((step) => step.lookup === lookup)
       assert.ok(told.length <= requests && told.every(({ ms }) => (ms ?? 0) >= 50))
     }
-    // Once a node knows who is near a key, a get takes one round trip at a home, and two through any other node of an open network.
+    // Once a node knows who is near a key, a get takes one round trip at a home, and two through
+    // any other node of an open network.
     const late = lookups.filter(({ kind, at }) => kind === 'get' && at > 60_000)
     assert.ok(nonEmpty(late).every(({ ms, hops }) => ms < (hops === 0 ? 60 : 120)))
   })

@@ -1,4 +1,5 @@
-// Measuring objects: each row is collected once, failures are results, and any column can be plotted.
+// Measuring objects: each row is collected once, failures are results, and any column can be
+// plotted.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// The model of the overlay: its parts against plain computations, and small networks whose results are known.
+// The model of the overlay: its parts against plain computations, and small networks whose results
+// are known.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -88,7 +89,10 @@ describe('shares of the keys', () => {
   const prng = createPrng('shares')
   const list = Int32Array.from({ length: 60 }, () => prng.below(SPACE)).sort()
   const KEYS = 2 ** 14
-  /** Tells for what share of many keys all over the space each position is among the `count` nearest. */
+  /**
+   * Tells for what share of many keys all over the space each position is among the `count`
+   * nearest.
+   */
   const counting = (distance: (key: number, position: number) => number) => {
     const ranks = new Map(
       Array.from(list, (position) => [position, Array<number>(list.length).fill(0)])
@@ -378,8 +382,9 @@ describe('closed forms', () => {
   const isNear = (found: number, expected: number, bound: number): void =>
     assert.ok(Math.abs(found - expected) < bound, `${found} rather than ${expected}`)
 
-  // J. Kong and others, A General Framework for Scalability and Performance Analysis of DHT Routing Systems, DSN 2006. A target differs
-  // from the asking node in h of 12 bits, and each step mends one.
+  // J. Kong and others, A General Framework for Scalability and Performance Analysis of DHT Routing
+  // Systems, DSN 2006. A target differs from the asking node in h of 12 bits, and each step mends
+  // one.
   it('failures leave as many nodes in reach of a tree and of a hypercube as the theory says', async () => {
     const bits = 12
     const inReach = (of: (bits: number, failures: number) => number, failures: number): number => {
@@ -435,7 +440,8 @@ workload.lookups: 2000`)
     }
   })
 
-  // A. Rowstron and P. Druschel, Pastry, 2001: half of the leaf set lies on each side, and a message goes to the nearest node by number.
+  // A. Rowstron and P. Druschel, Pastry, 2001: half of the leaf set lies on each side, and a
+  // message goes to the nearest node by number.
   it('Pastry finds the node with the nearest number, also with churn', async () => {
     const text = `
 nodes: 1000
@@ -451,8 +457,9 @@ workload: { every: 2 min, success: nearest }`
     isNear(mean(nodes.map(({ entries }) => entries.reduce((sum, one) => sum + one, 0))), 44, 8)
   })
 
-  // After a hop, the rest of the way is the shortest of k random ones in half of the space that was left: on average it is shorter by the
-  // factor e to the power of H(k) + 2 ln 2 - 1, where H(k) is the k-th harmonic number.
+  // After a hop, the rest of the way is the shortest of k random ones in half of the space that was
+  // left: on average it is shorter by the factor e to the power of H(k) + 2 ln 2 - 1, where H(k) is
+  // the k-th harmonic number.
   it('paths of Kademlia grow with the network as the size of buckets lets expect', async () => {
     const hops = async (nodes: number, k: number) => {
       const overlay = `{ k: ${k}, replicas: 1, alpha: 1, end: reached, ids: even, static: yes }`

@@ -1,4 +1,5 @@
-// The folder of results: the same each time, continued after an interruption, extended, and never lost by mistake.
+// The folder of results: the same each time, continued after an interruption, extended, and never
+// lost by mistake.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'

@@ -1,4 +1,5 @@
-// Churn traces, as crawlers and spreadsheets save them: the same sessions, or a message that names the cause.
+// Churn traces, as crawlers and spreadsheets save them: the same sessions, or a message that names
+// the cause.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// The public interface of the simulator, for packages/measuring/testing, packages/measuring/lab, benchmarks and tests.
+// The public interface of the simulator, for packages/measuring/testing, packages/measuring/lab,
+// benchmarks and tests.
 export type { Violation } from './check/story.ts'
 export { emptyWorld } from './measure/large-world.ts'
 export { addParticipant } from './odd/oddities.ts'

@@ -1,5 +1,5 @@
-// The command line of the simulator (`npm run sim`), which test/README.md describes. Only this file and those in cli/ use the real clock,
-// files and threads.
+// The command line of the simulator (`npm run sim`), which test/README.md describes. Only this file
+// and those in cli/ use the real clock, files and threads.
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { type Command, readCommand, USAGE } from './cli/arguments.ts'
@@ -11,7 +11,9 @@ import { readPlan } from './plan/plan-text.ts'
 import { planOf, type RunResult, runPlan, runSeed } from './run/run.ts'
 import { line } from './world/trace-text.ts'
 
-/** How many failures of one search are shrunk and kept. The others most likely have the same cause. */
+/**
+ * How many failures of one search are shrunk and kept. The others most likely have the same cause.
+ */
 const KEPT = 5
 
 process.exitCode = await main()
@@ -50,7 +52,10 @@ function show(result: RunResult, trace: boolean): number {
   return result.violations.length === 0 ? 0 : 1
 }
 
-/** Some worlds store values of 100 kB and more, which would make a trace too long for a string, and for its reader. */
+/**
+ * Some worlds store values of 100 kB and more, which would make a trace too long for a string, and
+ * for its reader.
+ */
 function abridged(text: string): string {
   return text.replace(/[\w+/]{1000,}/g, (run) => `${run.slice(0, 16)}… (${run.length} characters)`)
 }
@@ -77,7 +82,10 @@ async function seeds(command: Command & { what: 'seeds' }): Promise<number> {
   return tally.conclude()
 }
 
-/** Runs consecutive seeds from a random one on until the time is over, and saves the plans of the first failures. */
+/**
+ * Runs consecutive seeds from a random one on until the time is over, and saves the plans of the
+ * first failures.
+ */
 async function hunt({
   minutes,
   family,

@@ -1,5 +1,6 @@
-// The queue of a simulation's events, ordered by time. Ties are broken by insertion order, so that runs are deterministic. It is a 4-ary
-// heap in typed arrays, because a run of the lab's overlay model has tens of millions of events.
+// The queue of a simulation's events, ordered by time. Ties are broken by insertion order, so that
+// runs are deterministic. It is a 4-ary heap in typed arrays, because a run of the lab's overlay
+// model has tens of millions of events.
 
 export class Queue<Event> {
   #times = new Float64Array(1024)

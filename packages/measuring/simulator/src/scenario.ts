@@ -1,4 +1,5 @@
-// Scripted simulations: a small network in virtual time, in which nothing goes wrong unless the caller says so. packages/measuring/testing builds on this.
+// Scripted simulations: a small network in virtual time, in which nothing goes wrong unless the
+// caller says so. packages/measuring/testing builds on this.
 //
 //   const simulation = createSimulation({ nodes: 5 })
 //   const put = simulation.put('n0', { key: 'greeting', value: encodeValue('hello') })
@@ -61,13 +62,20 @@ export interface SimulationOptions {
   readonly nodes?: number | readonly NodeId[]
   /** Options of all nodes that differ from the defaults. */
   readonly options?: Partial<NodeOptions>
-  /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
+  /**
+   * Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1.
+   */
   readonly latencyMs?: Millis | ((from: NodeId, to: NodeId) => Millis)
-  /** Whether nodes measure round trips, and so have network coordinates. Default: true if `latencyMs` is a function. */
+  /**
+   * Whether nodes measure round trips, and so have network coordinates. Default: true if
+   * `latencyMs` is a function.
+   */
   readonly coordinates?: boolean
   /** Nodes that cannot be dialled (world/network/nat.ts). Default: none. */
   readonly behindNat?: readonly NodeId[]
-  /** What the wall clocks show at the beginning, in milliseconds since 1970. Default: a day in 2030. */
+  /**
+   * What the wall clocks show at the beginning, in milliseconds since 1970. Default: a day in 2030.
+   */
   readonly time?: Millis
   /** Probability that a message is lost. Default: 0. */
   readonly loss?: number
@@ -81,9 +89,14 @@ export interface SimulationOptions {
   readonly rejecting?: OnRejected
   /** What a node knows of classes. Default: there are none. */
   readonly classesOf?: (node: NodeId) => Pick<NodeInit, 'classOf' | 'classGuard'>
-  /** Verifies real signatures, which are then accepted besides those of simulated users. Default: none are. */
+  /**
+   * Verifies real signatures, which are then accepted besides those of simulated users. Default:
+   * none are.
+   */
   readonly isSigned?: Verifier['isSigned']
-  /** Simulates the destinations of webhooks, and the catalog of classes. Default: there are none. */
+  /**
+   * Simulates the destinations of webhooks, and the catalog of classes. Default: there are none.
+   */
   readonly outside?: Outside
 }
 
@@ -147,20 +160,26 @@ export interface Simulation {
   put(node: NodeId, request: Without<PutRequest>): Call
   get(node: NodeId, request: Without<GetRequest>): Call
   delete(node: NodeId, request: Without<DeleteRequest>): Call
-  /** An operator asks `node` about ordered objects. `report` is absent until it has answered, and `broken` says that it crashed before. */
+  /**
+   * An operator asks `node` about ordered objects. `report` is absent until it has answered, and
+   * `broken` says that it crashed before.
+   */
   question(
     node: NodeId,
     question: OperatorQuery
   ): { readonly report?: Report; readonly broken: boolean }
-  /** The number of groups of ordered objects, if the node is up and knows that they were created. */
+  /**
+   * The number of groups of ordered objects, if the node is up and knows that they were created.
+   */
   groups(node: NodeId): number | undefined
   /** Whether the node runs, and considers that peer to be up. */
   reaches(node: NodeId, peer: NodeId): boolean
   /** Lets time pass, or ends earlier if `stop` returns true. */
   advance(ms: Millis, stop?: () => boolean): void
   /**
-   * Sets all wall clocks forward, and counts that in `now`: by almost `ms`, or to shortly before the next timer. It does nothing while a send waits, soon
-   * after a fault, or for less than two minutes. Unlike `advance` it costs nothing, because the nodes do no background work meanwhile.
+   * Sets all wall clocks forward, and counts that in `now`: by almost `ms`, or to shortly before
+   * the next timer. It does nothing while a send waits, soon after a fault, or for less than two
+   * minutes. Unlike `advance` it costs nothing, because the nodes do no background work meanwhile.
    */
   skip(ms: Millis): void
   /** The node's wall clock, in milliseconds since the epoch. */
@@ -182,7 +201,10 @@ export interface Simulation {
   answer(call: Call): ClientResponse
   /** Starts a node with an empty disk. It is cut off from the same nodes as `via`. */
   join(node: NodeId, how: Newcomer): void
-  /** Stops the node gracefully. With `leave` it first hands over its data, which takes time. If that succeeds, the node never returns. */
+  /**
+   * Stops the node gracefully. With `leave` it first hands over its data, which takes time. If that
+   * succeeds, the node never returns.
+   */
   stop(node: NodeId, options?: { leave?: boolean }): void
   /** The node's machine, as far as it concerns a test. */
   machine(
@@ -201,11 +223,16 @@ export interface Simulation {
     | 'disk'
     | 'hangs'
   >
-  /** The node's cores, to be read only. Undefined while it is down, or if `buildNode` has put something else in their place. */
+  /**
+   * The node's cores, to be read only. Undefined while it is down, or if `buildNode` has put
+   * something else in their place.
+   */
   cores(node: NodeId): Node | undefined
   /** The nodes in the node's routing table, and the visiting nodes that are connected to it. */
   contacts(node: NodeId): NodeId[]
-  /** Whether `peer` would answer the node now: it runs, is not stalled, and their link is not cut. */
+  /**
+   * Whether `peer` would answer the node now: it runs, is not stalled, and their link is not cut.
+   */
   answers(node: NodeId, peer: NodeId): boolean
   /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
   crash(node: NodeId, options?: { forGood?: boolean }): void
@@ -225,7 +252,10 @@ export interface Simulation {
   copy(node: NodeId, key: Key): Copy
   /** The keys of the always-writable objects on the node's disk. */
   keys(node: NodeId): Key[]
-  /** The nodes that are nearest to the key, among those that store and that the node reaches. In a ring: the key's list. */
+  /**
+   * The nodes that are nearest to the key, among those that store and that the node reaches. In a
+   * ring: the key's list.
+   */
   lookup(node: NodeId, key: Key): readonly NodeId[]
 }
 
@@ -443,7 +473,8 @@ function optionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
     },
     links: { latency: exactly(farthestMs), ...between, farthest: 1, loss },
     disk: { commits: 'alone', sharedCode: SHARED_CODE_CHARACTERS },
-    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
+    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no
+    // longer than there.
     overlay: { refreshMs: 60_000 },
     presence: {
       told: 1,
@@ -459,9 +490,14 @@ function optionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
 const SKIP = {
   /** Groups replace their lost members, and copies are repaired, within this time. */
   afterFaultMs: 600_000,
-  /** A timer that is overdue by more than this belongs to a member that is cut off, and is ignored. */
+  /**
+   * A timer that is overdue by more than this belongs to a member that is cut off, and is ignored.
+   */
   overdueMs: 60_000,
-  /** A skip ends this long before the next timer is due, so that the groups can agree on the new time. */
+  /**
+   * A skip ends this long before the next timer is due, so that the groups can agree on the new
+   * time.
+   */
   leadMs: 15_000,
   leastMs: 120_000
 }

@@ -1,4 +1,5 @@
-// What a node of a young open network costs at rest grows at most with the logarithm of the network's size.
+// What a node of a young open network costs at rest grows at most with the logarithm of the
+// network's size.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NODE_DEFAULTS } from '@halley/cores'

@@ -1,5 +1,6 @@
-// Each faulty node in plants.ts is caught by the checker that is meant for it, within a few seeds. The same seed must pass that checker
-// with a good node, which proves that the fault was the reason.
+// Each faulty node in plants.ts is caught by the checker that is meant for it, within a few seeds.
+// The same seed must pass that checker with a good node, which proves that the fault was the
+// reason.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runSeed } from '../src/run/run.ts'

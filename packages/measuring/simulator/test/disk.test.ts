@@ -1,4 +1,5 @@
-// The simulated disk: what it has acknowledged survives, and a crash leaves only what a real one may leave.
+// The simulated disk: what it has acknowledged survives, and a crash leaves only what a real one
+// may leave.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type ObjectRecord } from '@halley/model'

@@ -1,4 +1,5 @@
-// What it costs to learn that a key is free in a young network, and that the saving never makes a taken key look free.
+// What it costs to learn that a key is free in a young network, and that the saving never makes a
+// taken key look free.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NODE_DEFAULTS } from '@halley/cores'
@@ -114,7 +115,10 @@ test('when a hundred nodes join five in a second, and push the homes out of sigh
   )
 })
 
-/** Five nodes with data, and four joiners that reach only each other. The first of these has met the old nodes, and names them. */
+/**
+ * Five nodes with data, and four joiners that reach only each other. The first of these has met the
+ * old nodes, and names them.
+ */
 function withStrandedJoiners() {
   const simulation = createSimulation({ nodes: 5, options: OPEN, bytes: false })
   askAll(simulation, set)

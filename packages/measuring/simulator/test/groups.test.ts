@@ -1,4 +1,5 @@
-// Ordered objects grow with the cluster: whole nodes spread the groups and their load, and come to rest.
+// Ordered objects grow with the cluster: whole nodes spread the groups and their load, and come to
+// rest.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { forReleaseIf } from '../../../../test/support/release.ts'

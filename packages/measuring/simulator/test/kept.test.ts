@@ -1,4 +1,5 @@
-// Failures that were found once. Each plan in packages/measuring/simulator/seeds has to run without a violation.
+// Failures that were found once. Each plan in packages/measuring/simulator/seeds has to run without
+// a violation.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// A node that runs without a network for longer than the grace time brings no deleted object back, and loses no write. Nor does a side of
-// a partition that lasts as long.
+// A node that runs without a network for longer than the grace time brings no deleted object back,
+// and loses no write. Nor does a side of a partition that lasts as long.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeValue, encodeValue, type Quorum } from '@halley/model'

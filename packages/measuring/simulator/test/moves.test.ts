@@ -1,5 +1,6 @@
-// When a node joins, leaves or dies, small copies move at 3,000 a second or more over a round trip of 50 ms, and each is sent about once.
-// The simulator charges nothing for CPU, so this shows what the protocol allows. `npm run bench -- moves` measures real nodes.
+// When a node joins, leaves or dies, small copies move at 3,000 a second or more over a round trip
+// of 50 ms, and each is sent about once. The simulator charges nothing for CPU, so this shows what
+// the protocol allows. `npm run bench -- moves` measures real nodes.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import type { NodeOptions } from '@halley/cores'
@@ -37,7 +38,10 @@ function filled(count: number, options: Partial<NodeOptions>, build?: Build): Fi
   return { simulation, keys }
 }
 
-/** Makes the change, and waits until every key is at its homes among `members`, and nowhere else. Returns the events since the change. */
+/**
+ * Makes the change, and waits until every key is at its homes among `members`, and nowhere else.
+ * Returns the events since the change.
+ */
 function settle(
   { simulation, keys }: Filled,
   members: readonly NodeId[],

@@ -1,5 +1,5 @@
-// The mutation check: every fault in mutations/table.ts can be planted, and the simulator catches a sample of them. The release tier
-// tries them all (mutations/main.ts).
+// The mutation check: every fault in mutations/table.ts can be planted, and the simulator catches a
+// sample of them. The release tier tries them all (mutations/main.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { WAYS } from '../src/cli/report.ts'

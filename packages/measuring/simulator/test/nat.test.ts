@@ -46,7 +46,9 @@ describe('simulator: NAT', () => {
 })
 
 describe('simulator: relays', () => {
-  /** Nodes a and b are behind NAT, the others are not. All is well until a test says what is down. */
+  /**
+   * Nodes a and b are behind NAT, the others are not. All is well until a test says what is down.
+   */
   const surrounded = ({ punches }: { punches: number }) => {
     const world = { now: 0, down: new Set<string>() }
     const nat = new Nat({

@@ -1,5 +1,7 @@
-// Scripted worlds of an open network, one for each of its defences. Drawn plans seldom reach these: they are too short for probation and tenures, and their
-// nodes do not lie about guarded objects or groups. Each world throws if its promise is broken, and catches planted faults (mutations/table.ts).
+// Scripted worlds of an open network, one for each of its defences. Drawn plans seldom reach these:
+// they are too short for probation and tenures, and their nodes do not lie about guarded objects or
+// groups. Each world throws if its promise is broken, and catches planted faults
+// (mutations/table.ts).
 import assert from 'node:assert/strict'
 import { decodePacket, type Effect, encodePackets, type Input, Node } from '@halley/cores'
 import {
@@ -23,7 +25,9 @@ const FORGED = { by: 'stranger' }
 /** Its onUpdate refuses every change. */
 const GUARD = JSON.stringify({ program: 'stubborn' })
 
-/** What a modified node sends in place of handling the input. Undefined if it handles it honestly. */
+/**
+ * What a modified node sends in place of handling the input. Undefined if it handles it honestly.
+ */
 type Lie = (input: Input) => readonly (readonly [to: NodeId, message: Message])[] | undefined
 
 class OpenWorld {
@@ -71,7 +75,10 @@ class OpenWorld {
     return newcomers
   }
 
-  /** The liar repeats the message for longer than a node takes to ask others about it. A request of its own client sets it off. */
+  /**
+   * The liar repeats the message for longer than a node takes to ask others about it. A request of
+   * its own client sets it off.
+   */
   insist(liar: NodeId, victims: readonly NodeId[], message: Message): void {
     this.lies.set(liar, ({ type }) =>
       type === 'client.request' ? victims.map((to) => [to, message]) : undefined
@@ -83,7 +90,10 @@ class OpenWorld {
     this.lies.delete(liar)
   }
 
-  /** A record that supersedes the home's copy. Without `born` it names the object's incarnation, as only a former holder can. */
+  /**
+   * A record that supersedes the home's copy. Without `born` it names the object's incarnation, as
+   * only a former holder can.
+   */
   forgery(home: NodeId, changes: { born?: string } = {}): ObjectRecord {
     const { context, siblings } = this.simulation.copy(home, KEY).record
     const dot = { ...siblings[0]!.dot, counter: siblings[0]!.dot.counter + 1 }

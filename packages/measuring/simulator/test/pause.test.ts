@@ -1,4 +1,5 @@
-// A node that was paused writes nothing for a client that has given up meanwhile (interfaces/cores/src/input-queue.ts).
+// A node that was paused writes nothing for a client that has given up meanwhile
+// (interfaces/cores/src/input-queue.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -1,4 +1,5 @@
-// Faulty nodes. Each wraps a good node, and changes its inputs or outputs in one way. checkers.test.ts makes sure that a checker notices.
+// Faulty nodes. Each wraps a good node, and changes its inputs or outputs in one way.
+// checkers.test.ts makes sure that a checker notices.
 
 import { type Effect, type Input, Node } from '@halley/cores'
 import {
@@ -141,7 +142,8 @@ export const sitsOnHints: Build = effects((effect) =>
 
 /** Never repairs another node: it neither compares copies nor delivers hints. */
 export const neverRepairs: Build = bent(() => (inner, input, now) => {
-  // A coordinator sends a new version once its own copy is durable. Every other write is a repair or a hint.
+  // A coordinator sends a new version once its own copy is durable. Every other write is a repair
+  // or a hint.
   const isPlacing = input.type === 'storage.written'
   return inner.step(input, now).filter((effect) => {
     if (effect.type !== 'message.send') return true

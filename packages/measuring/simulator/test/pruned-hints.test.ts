@@ -1,4 +1,5 @@
-// The check of hints on written traces, because few runs prune an entry of a vector and then get it back from an outdated copy.
+// The check of hints on written traces, because few runs prune an entry of a vector and then get it
+// back from an outdated copy.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId, Sibling, VersionVector } from '@halley/model'
@@ -21,7 +22,9 @@ function stored(node: NodeId, context: VersionVector): EventOf<'stored'> {
   return { type: 'stored', at: 0, askedAt: 0, node, key: 'k', record, hints: [], unhints: [] }
 }
 
-/** How many violations there are if the stand-in drops its hint while the two have these vectors. */
+/**
+ * How many violations there are if the stand-in drops its hint while the two have these vectors.
+ */
 function violationsWith(standIn: VersionVector, home: VersionVector): number {
   const plan = planOf('1', { fair: true })
   const node = { ...plan.world.node, vectorGraceMs: 100_000 }

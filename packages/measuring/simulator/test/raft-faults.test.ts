@@ -1,4 +1,5 @@
-// Plants each textbook fault of Raft, and runs the tests of Raft's rules (packages/ordered/order/test/raft.test.ts) against it.
+// Plants each textbook fault of Raft, and runs the tests of Raft's rules
+// (packages/ordered/order/test/raft.test.ts) against it.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'

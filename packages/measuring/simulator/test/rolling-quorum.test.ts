@@ -1,4 +1,5 @@
-// An operator changes N in a private cluster by restarting one node after the other. Every node that is up serves throughout.
+// An operator changes N in a private cluster by restarting one node after the other. Every node
+// that is up serves throughout.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, type Key, type NodeId, orderedKey } from '@halley/model'

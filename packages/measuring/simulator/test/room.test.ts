@@ -1,4 +1,5 @@
-// The check of storage quotas, on a trace in which a full node coordinates a put for an object that it has never held.
+// The check of storage quotas, on a trace in which a full node coordinates a put for an object that
+// it has never held.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, type ObjectRecord } from '@halley/model'

@@ -57,7 +57,8 @@ test('watchers see a write with the notice of its coordinator, and read nothing'
   const [since, from] = [simulation.now, simulation.events.length]
   put(2, first.context)
   simulation.advance(1_000, () => watches.every(({ seen }) => seen !== undefined))
-  // The coordinator reads the object from another home (20 ms), stores the write (1), and tells of it (10).
+  // The coordinator reads the object from another home (20 ms), stores the write (1), and tells of
+  // it (10).
   assert.equal(Math.round(simulation.now - since), 31)
   const reads = simulation.events
     .slice(from)

@@ -1,4 +1,5 @@
-// A node whose disk or sandbox hangs leaves its work to the others, and takes it back afterwards (dht/request-path/src/stalls.ts).
+// A node whose disk or sandbox hangs leaves its work to the others, and takes it back afterwards
+// (dht/request-path/src/stalls.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, type Key, type NodeId, orderedKey } from '@halley/model'

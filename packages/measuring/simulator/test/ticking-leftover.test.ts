@@ -1,5 +1,5 @@
-// A node that has stood in for a home for longer than the grace time drops its copy in the end, even if a timer gives
-// the homes newer versions between any two sweeps.
+// A node that has stood in for a home for longer than the grace time drops its copy in the end,
+// even if a timer gives the homes newer versions between any two sweeps.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -1,4 +1,5 @@
-// Visitors of an open network take nothing along, however they go. Each defence is also removed once, to show that these runs need it.
+// Visitors of an open network take nothing along, however they go. Each defence is also removed
+// once, to show that these runs need it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { membersOn, NODE_DEFAULTS, Node } from '@halley/cores'

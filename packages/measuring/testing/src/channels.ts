@@ -1,5 +1,5 @@
-// The streams between the swarms of a test network. They behave like those of real nodes: bytes wait while a link is cut or a node is paused,
-// and a long silence ends the stream.
+// The streams between the swarms of a test network. They behave like those of real nodes: bytes
+// wait while a link is cut or a node is paused, and a long silence ends the stream.
 import type { Simulation } from '@halley/simulator'
 import type { Channel, ChannelListener, Channels } from 'halley/topics'
 import type { Time } from './time.ts'

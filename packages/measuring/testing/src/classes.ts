@@ -1,6 +1,7 @@
-// Connects classes (packages/ordered/classes/src/classes) to a node of the simulated test network. Their background work takes simulated time, but time
-// passes only while the test waits for something (time.ts). The announcement of a deploy arrives at once, even across a partition. Reading the catalog of
-// classes then goes through the simulated network.
+// Connects classes (packages/ordered/classes/src/classes) to a node of the simulated test network.
+// Their background work takes simulated time, but time passes only while the test waits for
+// something (time.ts). The announcement of a deploy arrives at once, even across a partition.
+// Reading the catalog of classes then goes through the simulated network.
 import {
   EMPTY_RECORD,
   liveSiblings,
@@ -28,11 +29,15 @@ export interface SimulatedNode {
   readonly trust: Trust
 }
 
-/** The parts of a node's classes that come straight from the simulation. Those that make requests come from node.ts. */
+/**
+ * The parts of a node's classes that come straight from the simulation. Those that make requests
+ * come from node.ts.
+ */
 export function simulatedParts({ id, simulation, time, quorum, limits, trust }: SimulatedNode) {
   const cached = new Map<string, string>()
   const wall = (): number => simulation.majorityTime(id)
-  // Whether the node may list the copies of all nodes: it may export them, or there are so few nodes that each is a home of every key.
+  // Whether the node may list the copies of all nodes: it may export them, or there are so few
+  // nodes that each is a home of every key.
   const listsAll = (): boolean => mayExport(trust, id) || simulation.nodes.length <= quorum.n
   /** The object that the copies at these nodes merge into, unless it is deleted or has expired. */
   const liveAt = (nodes: readonly string[], key: string) => {
@@ -70,7 +75,8 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
     },
     // Warnings are dropped, because `network.story()` shows the requests that failed.
     warn: () => {},
-    // This signal never fires. Closing the network stops its time, and with it all background work. The cast lets the declaration file name its type.
+    // This signal never fires. Closing the network stops its time, and with it all background work.
+    // The cast lets the declaration file name its type.
     stopping: new AbortController().signal as AbortSignal,
     steady: () => simulation.now,
     wall,

@@ -1,16 +1,22 @@
-// The options of a node that joins a test network later. It may have its own quorum, limits, clock and link, as a stranger's node on an open network does.
+// The options of a node that joins a test network later. It may have its own quorum, limits, clock
+// and link, as a stranger's node on an open network does.
 import { checkDuration, defined, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
 import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import type { Limits } from '@halley/sandbox'
 import type { TestNode } from './node.ts'
 
 export interface JoinOptions {
-  /** The node that it dials first. During a partition, it is on that node's side. Default: the first node that is reachable. */
+  /**
+   * The node that it dials first. During a partition, it is on that node's side. Default: the first
+   * node that is reachable.
+   */
   readonly bootstrap?: {
     /** The id of the node. */
     readonly id: string
   }
-  /** Whether the node takes part without storing, as with `halley start --visitor`. Default: false. */
+  /**
+   * Whether the node takes part without storing, as with `halley start --visitor`. Default: false.
+   */
   readonly visitor?: boolean
   /** The node's own number of copies. Default: the network's. */
   readonly n?: number
@@ -26,7 +32,10 @@ export interface JoinOptions {
   readonly clockAheadMs?: number
   /** Milliseconds that its link adds to each message. Default: 0. */
   readonly delayMs?: number
-  /** The node's IP address. Give several nodes the same address to put them on one machine. Default: one of its own. */
+  /**
+   * The node's IP address. Give several nodes the same address to put them on one machine. Default:
+   * one of its own.
+   */
   readonly address?: string
   /** Whether other nodes cannot connect to it. Default: false. */
   readonly behindNat?: boolean
@@ -48,7 +57,10 @@ const OPTION_NAMES: OptionNames<JoinOptions> = {
   ...{ clockAheadMs: true, delayMs: true, address: true, behindNat: true }
 }
 
-/** Checks the options, and translates them for the simulation. The caller applies `limits`, because they need a sandbox of their own. */
+/**
+ * Checks the options, and translates them for the simulation. The caller applies `limits`, because
+ * they need a sandbox of their own.
+ */
 export function newcomerOf(
   wanted: JoinOptions,
   nodes: readonly TestNode[],

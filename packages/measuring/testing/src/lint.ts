@@ -1,4 +1,5 @@
-// Lints the code that a test stores, as a real node does. It uses no queue and no thread, because simulated time would pass while a put waits for them.
+// Lints the code that a test stores, as a real node does. It uses no queue and no thread, because
+// simulated time would pass while a put waits for them.
 import { inOwnFiles, warningsOf } from '@halley/aso/lint'
 import { isBundle, LruMap } from '@halley/model'
 import { originOf } from '@halley/sandbox/source-map'

@@ -1,4 +1,5 @@
-// Creates a simulated network for tests of objects. Its nodes run the real code and the real sandbox. Time, links and disks are simulated.
+// Creates a simulated network for tests of objects. Its nodes run the real code and the real
+// sandbox. Time, links and disks are simulated.
 //
 //   await using network = await createTestNetwork({ nodes: 5 })
 //   const [here, there] = network.nodes
@@ -8,7 +9,8 @@
 //   await network.advance('1m')                   takes a few milliseconds
 //   assert.deepEqual((await there.get('cart')).value, …)
 //
-// All randomness comes from one seed, also that of handlers. So a test gives the same result each time.
+// All randomness comes from one seed, also that of handlers. So a test gives the same result each
+// time.
 
 import {
   bareKey,
@@ -58,50 +60,84 @@ export interface TestNetworkOptions {
   readonly w?: number
   /** How keys are assigned to nodes. Default: `xor`. */
   readonly placement?: 'xor' | 'ring'
-  /** With a ring: only the homes of an object count towards R and W, as with `halley start --strict`. Default: false. */
+  /**
+   * With a ring: only the homes of an object count towards R and W, as with
+   * `halley start --strict`. Default: false.
+   */
   readonly strict?: boolean
   /**
-   * Secrets of the cluster, as for `createNode`. With one, the nodes are a private cluster, in which any node acts as the creator of an object.
-   * Default: none, as with nodes on loopback.
+   * Secrets of the cluster, as for `createNode`. With one, the nodes are a private cluster, in
+   * which any node acts as the creator of an object. Default: none, as with nodes on loopback.
    */
   readonly secrets?: readonly string[]
   /**
-   * Whether the nodes follow the rules of an open network, which has no secret and which strangers can reach. All code then has the limits of untrusted
-   * code, and a node shows a copy only to the object's other homes. Default: false.
+   * Whether the nodes follow the rules of an open network, which has no secret and which strangers
+   * can reach. All code then has the limits of untrusted code, and a node shows a copy only to the
+   * object's other homes. Default: false.
    */
   readonly open?: boolean
   /**
-   * With `open`: the probation of nodes that join later, as `tuning.probationMs`. Real nodes have 600,000. Default: 0, which is none.
+   * With `open`: the probation of nodes that join later, as `tuning.probationMs`. Real nodes have
+   * 600,000. Default: 0, which is none.
    */
   readonly probationMs?: number
-  /** With `open`: names of the nodes that may list, read and replace all copies, as with `halley start --allow-export`; * for all. Default: none. */
+  /**
+   * With `open`: names of the nodes that may list, read and replace all copies, as with
+   * `halley start --allow-export`; * for all. Default: none.
+   */
   readonly allowExport?: readonly string[]
-  /** With `open`: names of the nodes that may read all indexes, as with `halley start --allow-query`; * for all. Default: those of `allowExport`. */
+  /**
+   * With `open`: names of the nodes that may read all indexes, as with
+   * `halley start --allow-query`; * for all. Default: those of `allowExport`.
+   */
   readonly allowQuery?: readonly string[]
-  /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
+  /**
+   * Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1.
+   */
   readonly latencyMs?: number | ((from: string, to: string) => number)
   /**
-   * Whether nodes measure round trips every five seconds, as real ones do, so that handlers get coordinates. That makes long runs slower.
-   * Default: true if `latencyMs` is a function.
+   * Whether nodes measure round trips every five seconds, as real ones do, so that handlers get
+   * coordinates. That makes long runs slower. Default: true if `latencyMs` is a function.
    */
   readonly coordinates?: boolean
-  /** Names of nodes behind NAT. They can connect to other nodes, but other nodes cannot connect to them. Default: none. */
+  /**
+   * Names of nodes behind NAT. They can connect to other nodes, but other nodes cannot connect to
+   * them. Default: none.
+   */
   readonly behindNat?: readonly string[]
-  /** What the clocks of the nodes, and `Date` in handlers, show at the beginning, in milliseconds since 1970. Default: a day in 2030. */
+  /**
+   * What the clocks of the nodes, and `Date` in handlers, show at the beginning, in milliseconds
+   * since 1970. Default: a day in 2030.
+   */
   readonly time?: number
   /** Probability that a message is lost. Default: 0. */
   readonly loss?: number
-  /** Probability that what `comet.cached` holds is dropped before a call, so that code which depends on it fails. Default: 0.1. */
+  /**
+   * Probability that what `comet.cached` holds is dropped before a call, so that code which depends
+   * on it fails. Default: 0.1.
+   */
   readonly cacheLoss?: number
-  /** Whether all events are recorded for `story()`. Turn it off for runs of days, since it needs memory. Default: true. */
+  /**
+   * Whether all events are recorded for `story()`. Turn it off for runs of days, since it needs
+   * memory. Default: true.
+   */
   readonly story?: boolean
-  /** The `limits` of `createNode`, and other limits of the sandbox, where they differ from the defaults. */
+  /**
+   * The `limits` of `createNode`, and other limits of the sandbox, where they differ from the
+   * defaults.
+   */
   readonly limits?: Partial<Limits & ObjectLimits>
-  /** Public keys of operators. Code that they signed may address other objects: see `createOperatorKey` and `signCode`. Default: none. */
+  /**
+   * Public keys of operators. Code that they signed may address other objects: see
+   * `createOperatorKey` and `signCode`. Default: none.
+   */
   readonly operatorKeys?: readonly string[]
   /** The destinations of webhooks, by name. The test supplies their responses. Default: none. */
   readonly webhooks?: Readonly<Record<string, TestDestination>>
-  /** The destinations of `fetch` in workflows, by URL. The test supplies their responses. Default: none. */
+  /**
+   * The destinations of `fetch` in workflows, by URL. The test supplies their responses. Default:
+   * none.
+   */
   readonly servers?: Readonly<Record<string, TestServer | TestServer['fetch']>>
 }
 
@@ -121,17 +157,21 @@ export interface TestNetwork extends AsyncDisposable {
   join(options?: JoinOptions): Promise<TestNode>
   /** Milliseconds of simulated time since the network was made. */
   readonly now: number
-  /** The time that the clocks of the nodes show, and `Date` in handlers: milliseconds since 1970. */
+  /**
+   * The time that the clocks of the nodes show, and `Date` in handlers: milliseconds since 1970.
+   */
   readonly time: number
   /**
-   * Lets simulated time pass, given as `10m` or in milliseconds. Meanwhile the nodes do all that they do in the background: retries,
-   * timeouts, expiry, repairs.
+   * Lets simulated time pass, given as `10m` or in milliseconds. Meanwhile the nodes do all that
+   * they do in the background: retries, timeouts, expiry, repairs.
    * @throws ModelError DURATION_INVALID
    */
   advance(duration: string | number): Promise<void>
   /**
-   * Lets simulated time pass until `condition` holds. It is checked every 100 ms, and may send requests to nodes.
-   * @param timeout time after which the promise rejects, given as `10m` or in milliseconds; default: an hour
+   * Lets simulated time pass until `condition` holds. It is checked every 100 ms, and may send
+   * requests to nodes.
+   * @param timeout time after which the promise rejects, given as `10m` or in milliseconds;
+   *   default: an hour
    * @throws ModelError DURATION_INVALID; Error if the condition did not hold in time
    */
   until(condition: () => boolean | Promise<boolean>, timeout?: string | number): Promise<void>
@@ -140,13 +180,14 @@ export interface TestNetwork extends AsyncDisposable {
   /** Cuts the link between two nodes. Both still reach all others. */
   cut(one: Named, other: Named): void
   /**
-   * Loses a share of the messages from and to these nodes, or all nodes: 0.1 loses every tenth. 0 ends it.
+   * Loses a share of the messages from and to these nodes, or all nodes: 0.1 loses every tenth. 0
+   * ends it.
    * @throws RangeError if the share is not from 0 to 1
    */
   drop(share: number, nodes?: readonly Named[]): void
   /**
-   * Ends the connection of a room, as a broken socket does. `onLeave` runs with the reason `lost`. The room then joins again as a new
-   * connection, and is told that it has missed events.
+   * Ends the connection of a room, as a broken socket does. `onLeave` runs with the reason `lost`.
+   * The room then joins again as a new connection, and is told that it has missed events.
    * @param room what `node.room` has returned
    */
   dropConnection(room: Pick<RoomHandle, 'id'>): void
@@ -163,8 +204,8 @@ export interface TestNetwork extends AsyncDisposable {
     readonly node: string
   })[]
   /**
-   * `replicas` and `logs` for ordered objects. A replica is what a member of the group has in its log. So the replica of a leader that is cut off may show
-   * a change that is never committed.
+   * `replicas` and `logs` for ordered objects. A replica is what a member of the group has in its
+   * log. So the replica of a leader that is cut off may show a change that is never committed.
    */
   readonly ordered: Pick<TestNetwork, 'replicas' | 'logs'>
   /** All events so far, one per line, to find out why a test fails. */
@@ -175,14 +216,17 @@ export interface TestNetwork extends AsyncDisposable {
 
 /**
  * Starts a [simulated cluster](../build/testing.md) in this process.
- * @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, `strict` without
- * a ring, or `secrets` with `open`
+ * @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid
+ *   limits, an unknown name, `strict` without a ring, or `secrets` with `open`
  */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
   return (await assembleNetwork(options)).network
 }
 
-/** The network, with the parts behind it. Halley's own checks measure those, and users never see them. */
+/**
+ * The network, with the parts behind it. Halley's own checks measure those, and users never see
+ * them.
+ */
 export async function assembleNetwork(options: TestNetworkOptions) {
   checkOptions(options)
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
@@ -211,8 +255,9 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   const addressOf = (id: string): string => simulation.machine(id).address
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
-  // `Time` advances the simulation while the test awaits something, and stops it while this function runs handlers in the real sandbox.
-  // `behind` are further events of the same object, which run in the same job.
+  // `Time` advances the simulation while the test awaits something, and stops it while this
+  // function runs handlers in the real sandbox. `behind` are further events of the same object,
+  // which run in the same job.
   const time = new Time(async (id, invocation, behind) => {
     const [outcome, ...later] = await evaluateJob(handlersOf(id).sandbox, invocation, behind, {
       id,
@@ -226,7 +271,8 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     // The real CPU time of a handler is dropped, because it would make each run different.
     return [{ ...outcome, micros: 0 }, behind && later.map((one) => ({ ...one, micros: 0 }))]
   })
-  // A class's source is resolved before the handler is queued, because fetching it may take simulated time, which stops while a handler runs.
+  // A class's source is resolved before the handler is queued, because fetching it may take
+  // simulated time, which stops while a handler runs.
   const handle: Handle = (id, invocation, yielded, behind) => {
     const found =
       'chain' in invocation ? invocation : nodeParts.get(id)!.classes.sources.resolve(invocation)
@@ -296,7 +342,8 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   )
   const lots = createPrng(`${seed} swarms`)
   const logs = new Map<string, Logs>()
-  // The simulation runs only the cores, and calls the hooks above for the rest. That is in these parts, which `make` adds: each node's API and its classes.
+  // The simulation runs only the cores, and calls the hooks above for the rest. That is in these
+  // parts, which `make` adds: each node's API and its classes.
   const nodeParts = new Map<string, ReturnType<typeof testNode>>()
   const nodes: TestNode[] = []
   const announceFrom = (id: string, revision: number): void => {
@@ -409,7 +456,8 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
 }
 
 /**
- * With a wrong option, a test could pass without the faults or restrictions that its author has asked for.
+ * With a wrong option, a test could pass without the faults or restrictions that its author has
+ * asked for.
  */
 function checkOptions(options: TestNetworkOptions): void {
   const { placement = 'xor', webhooks = {}, servers = {} } = options
@@ -429,7 +477,8 @@ function checkOptions(options: TestNetworkOptions): void {
     if (!(share >= 0 && share <= 1))
       throw new RangeError(`${name} is ${share}; it must be from 0 to 1`)
   }
-  // A destination may keep the test's own state beside its options, so only near misses are mistakes.
+  // A destination may keep the test's own state beside its options, so only near misses are
+  // mistakes.
   for (const [name, destination] of Object.entries({ ...webhooks, ...servers }))
     for (const field of Object.keys(destination))
       if (field !== 'classes' && isNearMiss(field.replace(/^class$/, 'classes'), 'classes'))
@@ -453,7 +502,10 @@ async function handlersWith(given: Partial<Limits & ObjectLimits>): Promise<Hand
   return { sandbox, limits, deployedLimits }
 }
 
-/** The limits of objects. Only `codeBytes` is validated here, because the sandbox validates the others. */
+/**
+ * The limits of objects. Only `codeBytes` is validated here, because the sandbox validates the
+ * others.
+ */
 function objectLimits(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAuthor> {
   const all = limitsByAuthor(
     Object.fromEntries(Object.entries(given).filter(([name]) => name in HIGHEST_OBJECT_LIMITS))

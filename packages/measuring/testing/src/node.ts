@@ -1,4 +1,5 @@
-// A node of the simulated network. It has the interface of a real node, and functions that stop, crash, restart and pause it.
+// A node of the simulated network. It has the interface of a real node, and functions that stop,
+// crash, restart and pause it.
 
 import {
   bareKey,
@@ -36,13 +37,24 @@ export type TestObjects = Pick<
   'put' | 'set' | 'deploy' | 'get' | 'watch' | 'delete' | 'inspect' | 'source'
 >
 
-/** An application can use this in place of a HalleyNode. It has no data folder and no identity provider, and `libp2p` and `copy` are absent. */
+/**
+ * An application can use this in place of a HalleyNode. It has no data folder and no identity
+ * provider, and `libp2p` and `copy` are absent.
+ */
 export interface TestNode extends HalleyNode {
-  /** Undefined, because the links are simulated. It has this type so that a test node fits wherever a HalleyNode does. */
+  /**
+   * Undefined, because the links are simulated. It has this type so that a test node fits wherever
+   * a HalleyNode does.
+   */
   readonly libp2p: HalleyNode['libp2p']
-  /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
+  /**
+   * Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT.
+   */
   readonly isReachable: boolean
-  /** Why the node stores nothing, as in the `status()` of a real one. Undefined if it is a home, or down. */
+  /**
+   * Why the node stores nothing, as in the `status()` of a real one. Undefined if it is a home, or
+   * down.
+   */
   readonly role: 'visitor' | 'probation' | 'leaving' | undefined
   /**
    * A client of this node whose requests a user signs, so that handlers see `caller.user`.
@@ -63,16 +75,18 @@ export interface TestNode extends HalleyNode {
       readonly ordered: TestObjects
     }
   /**
-   * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
-   * lost, too, and the node never comes back.
+   * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail
+   * with STOPPING. With `forGood` the disk is lost, too, and the node never comes back.
    */
   crash(options?: {
     /** Also loses the disk, so that the node never comes back. Default: false. */
     readonly forGood?: boolean
   }): void
   /**
-   * Stops the node gracefully, once no Raft group needs it for a majority. It keeps its disk, like a node with a data folder. With `leave` it first hands over its data, and never comes back.
-   * @throws HalleyError HANDOVER_INCOMPLETE if other nodes have not taken everything. The node has stopped, and can restart.
+   * Stops the node gracefully, once no Raft group needs it for a majority. It keeps its disk, like
+   * a node with a data folder. With `leave` it first hands over its data, and never comes back.
+   * @throws HalleyError HANDOVER_INCOMPLETE if other nodes have not taken everything. The node has
+   *   stopped, and can restart.
    * @throws Error if a ring does not let the node leave
    */
   stop(options?: {
@@ -81,7 +95,10 @@ export interface TestNode extends HalleyNode {
   }): Promise<void>
   /** Starts the node again from its disk. */
   restart(): void
-  /** Pauses the node for some milliseconds of simulated time, like a machine that sleeps. Messages to it wait. */
+  /**
+   * Pauses the node for some milliseconds of simulated time, like a machine that sleeps. Messages
+   * to it wait.
+   */
   pause(ms: number): void
 }
 
@@ -107,7 +124,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
   let signed = 0
   let connections = 0
   const now = (): number => simulation.agreedTime(id)
-  // Waits until `isOver`, or gives up after ANSWER_MS. Meanwhile the request counts as in flight, so no time is skipped.
+  // Waits until `isOver`, or gives up after ANSWER_MS. Meanwhile the request counts as in flight,
+  // so no time is skipped.
   const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> => {
     time.requests++
     const answer = time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
@@ -133,7 +151,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     now,
     request: async (request, caller, waitMs, _name, _signal, onWaiting) => {
       const call = simulation.ask(id, request, { caller: prove(request, caller, user), waitMs })
-      // `broken`: the node has crashed. `isWaiting`: the object has taken the request, and is to reply later.
+      // `broken`: the node has crashed. `isWaiting`: the object has taken the request, and is to
+      // reply later.
       const isOver = (): boolean => call.response !== undefined || call.broken
       await answered(wait, () => isOver() || call.isWaiting === true, waitMs)
       if (!isOver() && call.isWaiting) {
@@ -148,7 +167,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       for (;;) {
         const signedAt = now()
         const proven = prove(request, caller, user)
-        // If an object's read is being watched, the node keeps following it in the background, even while the test does not wait for the next result.
+        // If an object's read is being watched, the node keeps following it in the background, even
+        // while the test does not wait for the next result.
         const { woken, wake } = time.untilWoken(caller.object !== undefined && wait !== 'wait')
         const watch = simulation.watch(id, request, proven, seen, wake)
         if (signal?.aborted) wake()
@@ -156,7 +176,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
         await woken
         signal?.removeEventListener('abort', wake)
         watch.end()
-        // Like a real client, this one signs again when its signature has expired. A signature that expires at once shows a wrong clock, and is reported.
+        // Like a real client, this one signs again when its signature has expired. A signature that
+        // expires at once shows a wrong clock, and is reported.
         const { response } = watch.seen ?? {}
         const hasExpired = response?.ok === false && response.failure.code === 'PROOF_EXPIRED'
         const isOwn = user !== undefined || caller.proof?.startsWith(UNSIGNED)
@@ -185,8 +206,9 @@ export function testNode(init: TestNodeInit): TestNodeParts {
         .answer) as OrderedParts['ask']
   const askInBackground = askWith('waitInBackground')
 
-  // Builds `node.ordered`. `arrivals` checks imported objects against their classes, and `raising` lets an import raise the revisions first.
-  // This and `classes` need each other, which works because the callbacks run only later.
+  // Builds `node.ordered`. `arrivals` checks imported objects against their classes, and `raising`
+  // lets an import raise the revisions first. This and `classes` need each other, which works
+  // because the callbacks run only later.
   const orderedWith = (wait: Wait) =>
     orderedApi({
       clientWith: (mark) => clientOf(mark, undefined, wait),
@@ -308,10 +330,16 @@ export function testNode(init: TestNodeInit): TestNodeParts {
   return { node: node as TestNode, classes, running }
 }
 
-/** A placeholder for the proof (signature) of a call, followed by the user's name. The call can be signed only once its request has been built. */
+/**
+ * A placeholder for the proof (signature) of a call, followed by the user's name. The call can be
+ * signed only once its request has been built.
+ */
 const UNSIGNED = 'to be signed by '
 
-/** The method of `Time` by which a request waits. The test's own requests make time pass, and those of a node's background work do not. */
+/**
+ * The method of `Time` by which a request waits. The test's own requests make time pass, and those
+ * of a node's background work do not.
+ */
 type Wait = 'wait' | 'waitInBackground'
 
 const proveQuery: NonNullable<ClassParts['queries']>['prove'] = (_, caller) => {
@@ -340,14 +368,18 @@ function methodsOf(client: Client, fixed: Pick<GetOptions, 'actAs'> = {}): TestO
   }
 }
 
-/** The simulated milliseconds after which a request is given up. A node takes far less for any answer, even an error. */
+/**
+ * The simulated milliseconds after which a request is given up. A node takes far less for any
+ * answer, even an error.
+ */
 const ANSWER_MS = 600_000
 
 function describe({ op, key }: ClientRequest): string {
   return `${op} of ${bareKey(key)}`
 }
 
-// A node always answers, so a missing answer is a bug in Halley, not in the test. The cause is usually an exception in the node.
+// A node always answers, so a missing answer is a bug in Halley, not in the test. The cause is
+// usually an exception in the node.
 function unanswered(id: string, what: string, { events }: Simulation): Error {
   const thrown = events.find((event) => event.type === 'threw')
   const why = thrown === undefined ? '' : `; ${thrown.node} failed: ${thrown.error}`

@@ -1,5 +1,6 @@
-// The members of a test node that describe its process and its machine: status, health, peers and the ring. They run a real node's code on the
-// simulated cores and clocks, and begin again with each restart.
+// The members of a test node that describe its process and its machine: status, health, peers and
+// the ring. They run a real node's code on the simulated cores and clocks, and begin again with
+// each restart.
 import { mayExport } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import { HalleyError, type HalleyNode } from 'halley'
@@ -22,7 +23,10 @@ export interface ProcessInit extends SimulatedNode {
   readonly processOf: (node: string) => TestProcess
 }
 
-/** The counters outside the cores that a simulation keeps. The status omits the others, rather than showing a false 0. */
+/**
+ * The counters outside the cores that a simulation keeps. The status omits the others, rather than
+ * showing a false 0.
+ */
 const OF_CLIENT = /^(puts|gets|watches|deletes|inspections|methodCalls|failedMethodCalls|failures)$/
 
 /** A real node waits for a departure as long as it takes, but a test has to end. */
@@ -103,7 +107,10 @@ export class TestProcess {
     return this.#current
   }
 
-  /** The periodic health checks begin with the first use, because their messages would slow down every test. */
+  /**
+   * The periodic health checks begin with the first use, because their messages would slow down
+   * every test.
+   */
   #operated(): Operating {
     const node = this.#cores()
     const current = this.#life()
@@ -207,7 +214,10 @@ function diskOf({ id, simulation }: SimulatedNode) {
   }
 }
 
-/** The members that need a real machine. They act as on a node without a data folder or an identity provider. */
+/**
+ * The members that need a real machine. They act as on a node without a data folder or an identity
+ * provider.
+ */
 export const NOT_SIMULATED: Pick<HalleyNode, 'timings' | 'compact' | 'identify'> = {
   // The disk and the handlers take no real time.
   timings: () => [],

@@ -1,4 +1,5 @@
-// Lets a test inspect the replicas of an object on the simulated disks. Real applications have no such view.
+// Lets a test inspect the replicas of an object on the simulated disks. Real applications have no
+// such view.
 import {
   decodeValue,
   defined,
@@ -17,7 +18,10 @@ import type { Simulation } from '@halley/simulator'
 export interface TestReplica<State = Value> {
   /** Id of the node. */
   readonly node: string
-  /** Usually one version. Several are concurrent, and have not been merged or superseded yet. A deleted object has one without a state. */
+  /**
+   * Usually one version. Several are concurrent, and have not been merged or superseded yet. A
+   * deleted object has one without a state.
+   */
   readonly versions: readonly TestVersion<State>[]
   /** The state of this replica, `local` in handlers; absent if it has none. */
   readonly local?: Value

@@ -1,4 +1,5 @@
-// `node.room` in the test network: time passes while a test waits for a room, and a test can drop a connection.
+// `node.room` in the test network: time passes while a test waits for a room, and a test can drop a
+// connection.
 import type { Simulation } from '@halley/simulator'
 import type { Classes, HalleyNode, RoomConnection } from 'halley'
 import { roomOf } from 'halley/internal'

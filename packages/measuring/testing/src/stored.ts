@@ -1,4 +1,5 @@
-// The methods with which a node of the test network lists, exports, imports and repairs always-writable objects, as a real one does.
+// The methods with which a node of the test network lists, exports, imports and repairs
+// always-writable objects, as a real one does.
 import { compareKeys, defined, parseKey } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import type { HalleyNode, KeysOptions, KeysPage } from 'halley'

@@ -1,5 +1,5 @@
-// Advances simulated time while a test awaits something: an answer, or the end of a duration. Time stops while handlers run in
-// the real sandbox, so that the speed of the machine changes nothing.
+// Advances simulated time while a test awaits something: an answer, or the end of a duration. Time
+// stops while handlers run in the real sandbox, so that the speed of the machine changes nothing.
 //
 //   the test sends requests ──► handlers run ──► time passes until an answer, another handler, or the end of a wait
 //            ▲                                                            │
@@ -7,7 +7,10 @@
 import { hasSideEffects } from '@halley/objects'
 import type { Handle, Simulation } from '@halley/simulator'
 
-/** The simulation's request to run a handler: the node, the invocation, a callback for the outcome, and the invocations queued behind it. */
+/**
+ * The simulation's request to run a handler: the node, the invocation, a callback for the outcome,
+ * and the invocations queued behind it.
+ */
 type Invoked = Parameters<Handle>
 
 interface Waiting {
@@ -57,7 +60,10 @@ export class Time {
     this.#invoked.push(invoked)
   }
 
-  /** Runs asynchronous work of the simulation while time is stopped. Time continues once the task waits for more than resolved promises. */
+  /**
+   * Runs asynchronous work of the simulation while time is stopped. Time continues once the task
+   * waits for more than resolved promises.
+   */
   interrupt(task: () => void): void {
     this.#tasks.push(task)
   }
@@ -120,7 +126,10 @@ export class Time {
     return promise.finally(this.untilWoken().wake)
   }
 
-  /** Skips idle time, at most until `until`. A workflow may sleep for weeks, and simulating an idle hour takes half a second. */
+  /**
+   * Skips idle time, at most until `until`. A workflow may sleep for weeks, and simulating an idle
+   * hour takes half a second.
+   */
   skip(until: number): void {
     const simulation = this.#simulation as Simulation
     if (this.requests > 0 || simulation.now < this.#busyAt + SETTLED_MS || !this.maySkip()) return
@@ -172,7 +181,8 @@ export class Time {
     return over.length > 0
   }
 
-  // Handlers run in parallel, but their results are passed on in the order of the calls, so that each run is the same.
+  // Handlers run in parallel, but their results are passed on in the order of the calls, so that
+  // each run is the same.
   async #runHandlers(): Promise<void> {
     const invoked = this.#invoked.splice(0)
     const outcomes = await Promise.all(

@@ -1,4 +1,5 @@
-// `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key is derived from that name.
+// `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key
+// is derived from that name.
 import { sha256 } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { HalleyError, type JoinableTopics } from 'halley'
@@ -64,7 +65,9 @@ export function testTopics(
     withdraw: (topic) => during((topics) => topics.withdraw(topic)),
     find: (topic, options) => during((topics) => topics.find(topic, options))
   }
-  /** A node that restarts has announced nothing. Returns undefined if there is nothing to wait for. */
+  /**
+   * A node that restarts has announced nothing. Returns undefined if there is nothing to wait for.
+   */
   const end = (how: 'stop' | 'abandon'): Promise<void> | undefined => {
     const ended = started?.then((topics) => topics[how]())
     started = undefined

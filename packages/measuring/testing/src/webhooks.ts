@@ -1,11 +1,15 @@
-// Lets a test stand in for the destinations of webhooks and of a workflow's `fetch`. No request leaves the process.
+// Lets a test stand in for the destinations of webhooks and of a workflow's `fetch`. No request
+// leaves the process.
 import { wallMs } from '@halley/clock'
 import { encodeValue, SEND_BYTES, STREAM_BYTES, urlOf, type Value } from '@halley/model'
 import type { Outside } from '@halley/simulator'
 
 type Webhook = Parameters<Outside['post']>[1]
 type Result = Parameters<Parameters<Outside['post']>[2]>[0]
-/** A workflow's `fetch`, as the simulation passes it: the node, the request, and a callback for the parts of the response. */
+/**
+ * A workflow's `fetch`, as the simulation passes it: the node, the request, and a callback for the
+ * parts of the response.
+ */
 type Asked = Parameters<NonNullable<Outside['request']>>
 
 export interface TestDestination {
@@ -14,10 +18,12 @@ export interface TestDestination {
   /** How long an attempt may take: milliseconds, or text such as `90s`. Default: 15 s. */
   readonly timeout?: number | string
   /**
-   * Called for each attempt at a webhook. Returning nothing answers 200. Throwing simulates a failed connection, and a promise that never settles simulates
-   * a destination that hangs. Simulated time continues while the promise is pending.
+   * Called for each attempt at a webhook. Returning nothing answers 200. Throwing simulates a
+   * failed connection, and a promise that never settles simulates a destination that hangs.
+   * Simulated time continues while the promise is pending.
    */
-  // biome-ignore lint/suspicious/noConfusingVoidType: a function that returns nothing accepts the request
+  // biome-ignore lint/suspicious/noConfusingVoidType: a function that returns nothing accepts the
+  // request
   receive(request: TestWebhook): TestResponse | void | Promise<TestResponse | void>
 }
 
@@ -27,11 +33,14 @@ export interface TestServer {
   readonly classes?: readonly string[]
   /** How long an attempt may take: milliseconds, or text such as `90s`. Default: ten minutes. */
   readonly timeout?: number | string
-  /** Signs the requests, as the `secret` of a real destination does. A server of steps needs that. */
+  /**
+   * Signs the requests, as the `secret` of a real destination does. A server of steps needs that.
+   */
   readonly secret?: string
   /**
-   * Called for each attempt at a workflow's `fetch`. Throwing simulates a failed connection, and a promise that never settles simulates a destination that
-   * hangs. The body of the response may be a stream. The request's signal is aborted when the node closes the connection.
+   * Called for each attempt at a workflow's `fetch`. Throwing simulates a failed connection, and a
+   * promise that never settles simulates a destination that hangs. The body of the response may be
+   * a stream. The request's signal is aborted when the node closes the connection.
    */
   fetch(request: Request): Response | Promise<Response>
 }
@@ -47,7 +56,9 @@ export interface TestWebhook {
   readonly path: string
   /** The media type of the body. */
   readonly contentType?: string
-  /** Parsed if it is JSON, bytes if it was sent as `application/octet-stream`, and otherwise text. */
+  /**
+   * Parsed if it is JSON, bytes if it was sent as `application/octet-stream`, and otherwise text.
+   */
   readonly body?: unknown
 }
 
@@ -115,7 +126,8 @@ export async function respond(
     for await (const chunk of response.body ?? []) {
       report({ chunk: Buffer.from(chunk) })
       bytes += chunk.length
-      // An endless stream that never waits would keep the node from running, and so from closing it. So reading stops after STREAM_BYTES.
+      // An endless stream that never waits would keep the node from running, and so from closing
+      // it. So reading stops after STREAM_BYTES.
       if (signal.aborted || bytes > STREAM_BYTES) return
     }
     report({ isEnd: true })
@@ -124,7 +136,10 @@ export async function respond(
   }
 }
 
-/** The headers of Standard Webhooks. The time is the real one, because the server compares it with its own clock. */
+/**
+ * The headers of Standard Webhooks. The time is the real one, because the server compares it with
+ * its own clock.
+ */
 function signed(
   { secret }: TestServer,
   id: string,
@@ -152,7 +167,8 @@ function parsed(body: Uint8Array, contentType: string): unknown {
   try {
     return contentType.startsWith('application/json') ? JSON.parse(text) : text
   } catch {
-    // The handler has labelled its own text as JSON, but it is not. The test sees the text, as a server would.
+    // The handler has labelled its own text as JSON, but it is not. The test sees the text, as a
+    // server would.
     return text
   }
 }

@@ -1,5 +1,5 @@
-// "Not found" is true, and a taken key is never free, however nodes stop and return. Nodes that have handed over, or were replaced one
-// after the other, leave no doubt.
+// "Not found" is true, and a taken key is never free, however nodes stop and return. Nodes that
+// have handed over, or were replaced one after the other, leave no doubt.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
@@ -35,7 +35,9 @@ async function assertAnswersAll(node: TestNode): Promise<void> {
   )
 }
 
-/** All homes of a key stop together, and the overlay forgets them. The first node is not among them. */
+/**
+ * All homes of a key stop together, and the overlay forgets them. The first node is not among them.
+ */
 async function withoutHomes(network: TestNetwork) {
   const [node] = network.nodes as [TestNode]
   const key = KEYS.find((key) => network.replicas(key).every((copy) => copy.node !== node.id))!

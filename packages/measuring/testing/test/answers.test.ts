@@ -1,4 +1,5 @@
-// Tests the result of a write: the value of comet.answer, which code runs, and which versions exist. Also `set`, which leaves one version.
+// Tests the result of a write: the value of comet.answer, which code runs, and which versions
+// exist. Also `set`, which leaves one version.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'

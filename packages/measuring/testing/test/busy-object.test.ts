@@ -1,4 +1,5 @@
-// Many clients at one always-writable object. Its events share commits, and each still takes effect once or not at all.
+// Many clients at one always-writable object. Its events share commits, and each still takes effect
+// once or not at all.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork } from '../src/index.ts'
@@ -25,7 +26,10 @@ const LIST = `export default {
   }
 }`
 
-/** Each client makes its calls one after the other. Returns the answers and the codes of the errors, by number. */
+/**
+ * Each client makes its calls one after the other. Returns the answers and the codes of the errors,
+ * by number.
+ */
 async function crowd({ nodes }: TestNetwork, calls: number) {
   const answers = new Map<number, unknown>()
   const errors = new Map<number, string>()

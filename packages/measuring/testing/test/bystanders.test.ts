@@ -1,4 +1,5 @@
-// What only stands by does not change the outcome: ticks on the other side of a partition, an outranked rival, and refused requests.
+// What only stands by does not change the outcome: ticks on the other side of a partition, an
+// outranked rival, and refused requests.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classCode } from '../../../../test/support/class-code.ts'
@@ -24,7 +25,10 @@ const TICKS = {
 const answerOf = async (node: TestNode, key: string): Promise<unknown> =>
   (await node.get(key))?.value ?? 'not found'
 
-/** Three nodes that hold everything, of which the last is cut off while `meanwhile` runs. Each side ticks before and after that. */
+/**
+ * Three nodes that hold everything, of which the last is cut off while `meanwhile` runs. Each side
+ * ticks before and after that.
+ */
 async function apart(network: TestNetwork, meanwhile: () => Promise<unknown>): Promise<void> {
   await network.advance('1s')
   network.partition(network.nodes.slice(-1))

@@ -1,4 +1,5 @@
-// `comet.cached` in classes: a cache holds exactly what was committed, through refused calls, discarded runs, deploys and changes of leader.
+// `comet.cached` in classes: a cache holds exactly what was committed, through refused calls,
+// discarded runs, deploys and changes of leader.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createPrng } from '@halley/model'

@@ -1,4 +1,5 @@
-// The calls of `node.object` on one instance, in simulated networks: they keep their order, and are pipelined all the way.
+// The calls of `node.object` on one instance, in simulated networks: they keep their order, and are
+// pipelined all the way.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Counter, counterCode, MERGING } from '../../../../test/support/class-code.ts'
@@ -52,7 +53,8 @@ for (const [kind, members] of Object.entries({ ordered: '', 'always-writable': M
             for (const [at, result] of (await Promise.allSettled(calls)).entries()) {
               if (result.status === 'rejected') continue
               const { count, time } = result.value
-              // After a failover, a sloppy quorum may miss the call before, and make a sibling. Then only the time shows the order.
+              // After a failover, a sloppy quorum may miss the call before, and make a sibling.
+              // Then only the time shows the order.
               const isLater = kind === 'always-writable' && time > before.time
               assert.ok(
                 isLater || count >= before.count + Number(!isRead(at)),

@@ -1,4 +1,5 @@
-// What a caller's data cannot do in a network: choose the settings of a single object, or reach a private field that is merged or watched.
+// What a caller's data cannot do in a network: choose the settings of a single object, or reach a
+// private field that is merged or watched.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'

@@ -1,4 +1,5 @@
-// Nodes join and leave a test network, and differ from the others in the ways that their options say.
+// Nodes join and leave a test network, and differ from the others in the ways that their options
+// say.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork } from '../src/index.ts'

@@ -1,4 +1,5 @@
-// Tests the rules for concurrent changes where the order matters, or an upgrade fails. The tests in crossing/ have the changes that commute.
+// Tests the rules for concurrent changes where the order matters, or an upgrade fails. The tests in
+// crossing/ have the changes that commute.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'
@@ -11,7 +12,10 @@ interface Answer {
 
 const MERGE = `onMerge(all) { this.marks = [...new Set(all.flatMap(({ state }) => state.marks))].sort() }`
 
-/** The timer `end` deletes the object, `first` sets the timer `second`, and each but `idle` leaves its name as a mark. */
+/**
+ * The timer `end` deletes the object, `first` sets the timer `second`, and each but `idle` leaves
+ * its name as a mark.
+ */
 const code = (release: number, ...more: string[]) => `export default {
   marks: [],
   onPut() { comet.setTimer('end', { after: '1h' }) },

@@ -1,4 +1,5 @@
-// Versions that nothing merges: when they conflict, what requests do meanwhile, and what resolves them.
+// Versions that nothing merges: when they conflict, what requests do meanwhile, and what resolves
+// them.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { showDot } from '@halley/model'

@@ -1,4 +1,5 @@
-// docs/start/consistency.md in a simulated network: tests that try to break each promise, and tests that show each limit.
+// docs/start/consistency.md in a simulated network: tests that try to break each promise, and tests
+// that show each limit.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
@@ -6,7 +7,10 @@ import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../sr
 const KEY = 'k'
 const STRICT = { placement: 'ring', strict: true } as const
 
-/** A network with one object. `homes` are in the order of the preference list, so the first is the coordinator. */
+/**
+ * A network with one object. `homes` are in the order of the preference list, so the first is the
+ * coordinator.
+ */
 async function networkWith(
   t: TestContext,
   object: { code: string } | { value: number },

@@ -1,4 +1,5 @@
-// Tests what only the creator of a single object may do: deploy, delete without an onDelete, and see what the handlers keep from readers.
+// Tests what only the creator of a single object may do: deploy, delete without an onDelete, and
+// see what the handlers keep from readers.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey, proveOwner, signCode } from 'halley'

@@ -1,4 +1,5 @@
-// Tests a write on one side of a partition, while the other side deploys and then deletes the object, or creates it again.
+// Tests a write on one side of a partition, while the other side deploys and then deletes the
+// object, or creates it again.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'
@@ -24,7 +25,10 @@ const code = (release: number, ...more: string[]) => `export default {
   ${more.join(',\n')}
 }`
 
-/** `left` has created the object, and is cut off. The other two homes have since accepted the mark `b`. */
+/**
+ * `left` has created the object, and is cut off. The other two homes have since accepted the mark
+ * `b`.
+ */
 async function split(open: boolean, options: object) {
   const network = await createTestNetwork({ open, nodes: 3, r: 1, w: 1, story: false })
   const [left, right, third] = network.nodes as [TestNode, TestNode, TestNode]

@@ -1,4 +1,5 @@
-// Tests deploying new code to an existing object: what happens to the state. creator.test.ts has who may do it.
+// Tests deploying new code to an existing object: what happens to the state. creator.test.ts has
+// who may do it.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'

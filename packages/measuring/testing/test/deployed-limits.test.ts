@@ -1,4 +1,5 @@
-// Deployed code has a server's limits, unless the operator or the class has lowered them. Strangers' code keeps Comet's.
+// Deployed code has a server's limits, unless the operator or the class has lowered them.
+// Strangers' code keeps Comet's.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { AnyClass } from '@halley/aso/remote'

@@ -1,4 +1,5 @@
-// Expired values free their room within the hour, and homes purge old tombstones without anybody noticing.
+// Expired values free their room within the hour, and homes purge old tombstones without anybody
+// noticing.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'

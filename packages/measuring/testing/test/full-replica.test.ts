@@ -1,4 +1,5 @@
-// On an open network, a full replica refuses copies that grow. It must take those that only gain the metadata of merges.
+// On an open network, a full replica refuses copies that grow. It must take those that only gain
+// the metadata of merges.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createOperatorKey } from 'halley'

@@ -1,4 +1,5 @@
-// Events in which the limits of several features add up. Each is stored or refused, and its group continues.
+// Events in which the limits of several features add up. Each is stored or refused, and its group
+// continues.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'

@@ -1,5 +1,5 @@
-// Requests in which every part is as large as its limit allows. Each goes through every node, so it is encoded for another one, and is read
-// from the disks again after a crash.
+// Requests in which every part is as large as its limit allows. Each goes through every node, so it
+// is encoded for another one, and is read from the disks again after a crash.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -1,4 +1,5 @@
-// An onUpgrade that renames a field runs again at the next deploy, and must not bring back the old value.
+// An onUpgrade that renames a field runs again at the next deploy, and must not bring back the old
+// value.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bundled } from '../../../ordered/aso/test/support.ts'

@@ -1,4 +1,5 @@
-// A class that uses Yjs, luxon and jose as their READMEs show, and the platform as a class of Durable Objects would.
+// A class that uses Yjs, luxon and jose as their READMEs show, and the platform as a class of
+// Durable Objects would.
 import { jwtVerify } from 'jose'
 import { DateTime } from 'luxon'
 import * as Y from 'yjs'

@@ -27,7 +27,10 @@ type Sides = Awaited<ReturnType<typeof twoSides>>
 const expiryOf = async ({ right }: Sides) =>
   (await right.inspect('k')).versions.map(({ expiresAt }) => expiresAt)
 
-/** The left side empties the cart, which then lasts five minutes. Later the right side fills it, and leaves the lifetime as it was. */
+/**
+ * The left side empties the cart, which then lasts five minutes. Later the right side fills it, and
+ * leaves the lifetime as it was.
+ */
 async function emptiedAndFilled(merge: string) {
   const k = await twoSides(cart(merge))
   await send(k.left, lasting('30d', ['tea']))

@@ -1,4 +1,5 @@
-// A method does what its author wrote, or the call fails: no error is swallowed, and no value is dropped or changed unnoticed.
+// A method does what its author wrote, or the call fails: no error is swallowed, and no value is
+// dropped or changed unnoticed.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { AnyClass } from '@halley/aso/remote'

@@ -19,7 +19,10 @@ const STAMPED = `export default {
   onGet() { return this.stamp }
 }`
 
-/** Ann deploys on the left side. Later Ben writes on the right one, and is the first to read after the sides meet. */
+/**
+ * Ann deploys on the left side. Later Ben writes on the right one, and is the first to read after
+ * the sides meet.
+ */
 async function stamps(claims: Record<string, string>) {
   await using k = await twoSides(CART)
   await k.split()

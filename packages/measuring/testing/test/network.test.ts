@@ -141,7 +141,8 @@ describe('test network: time', () => {
 
 describe('test network: cost', () => {
   it('depends only on counted instructions, not on the speed of the machine', async (t) => {
-    // A clock by which every invocation takes a second and more, which no node would let handlers have.
+    // A clock by which every invocation takes a second and more, which no node would let handlers
+    // have.
     let clock = 0
     t.mock.method(performance, 'now', () => {
       clock += 1_000

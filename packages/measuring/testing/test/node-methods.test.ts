@@ -1,4 +1,5 @@
-// Tests the methods that a node of the test network shares with a real one, beyond objects and classes.
+// Tests the methods that a node of the test network shares with a real one, beyond objects and
+// classes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createUser, ownedKeys } from '@halley/client'

@@ -1,4 +1,5 @@
-// Tests what an author is told about a single object: why its timer has failed, and that a put has ignored its lifetime.
+// Tests what an author is told about a single object: why its timer has failed, and that a put has
+// ignored its lifetime.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TimerFailure } from '@halley/model'

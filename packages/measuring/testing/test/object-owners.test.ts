@@ -1,4 +1,5 @@
-// Tests the owners of single objects through the whole path of a request, on simulated open networks and private clusters.
+// Tests the owners of single objects through the whole path of a request, on simulated open
+// networks and private clusters.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey, proveOwner } from 'halley'

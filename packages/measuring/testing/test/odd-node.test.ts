@@ -1,4 +1,5 @@
-// Some nodes of an open network have a wrong clock, a slow link or low limits. The requests of the others succeed, and their answers are right.
+// Some nodes of an open network have a wrong clock, a slow link or low limits. The requests of the
+// others succeed, and their answers are right.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Counter, counterCode } from '../../../../test/support/class-code.ts'

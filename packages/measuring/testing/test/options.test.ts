@@ -1,4 +1,5 @@
-// Mistakes in the options of a test network, a client and a request, as a program without types makes them.
+// Mistakes in the options of a test network, a client and a request, as a program without types
+// makes them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createClient } from '@halley/client'

@@ -5,7 +5,10 @@ import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../sr
 
 const KEYS = Array.from({ length: 16 }, (_, at) => `key ${at}`)
 
-/** A network whose groups are quiescent, and the members of a group without the first node, its leader first. */
+/**
+ * A network whose groups are quiescent, and the members of a group without the first node, its
+ * leader first.
+ */
 async function started(options: TestNetworkOptions) {
   const network = await createTestNetwork({ nodes: 7, story: false, ...options })
   const here = network.nodes[0] as TestNode

@@ -147,7 +147,8 @@ test('an export during transfers, through crashes of all nodes, is imported with
     assert.equal(file.flaw, undefined)
     for (const { kind, answer } of file.sends)
       stages.add(`${kind} ${answer === undefined ? 'waits' : 'answered'}`)
-    // From the second round on, this replaces objects that have moved on, and have sends of their own.
+    // From the second round on, this replaces objects that have moved on, and have sends of their
+    // own.
     for (const id of round === 0 ? [] : IDS)
       await other.node.classes.call('account', id, 'transfer', ['a'])
     const [first] = await imported(other.network, file)

@@ -1,5 +1,5 @@
-// Cancels a payment at each of its steps. It has to post `stock`, `charge` and `ledger` once, or undo what it
-// has posted.
+// Cancels a payment at each of its steps. It has to post `stock`, `charge` and `ledger` once, or
+// undo what it has posted.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { codeWithPackages } from '../../../../test/support/class-code.ts'
@@ -31,7 +31,9 @@ const refund = () => stripe.refunds.create({ charge: comet.runId })`
 const MOMENTS = ['stock', 'charge', 'approval', 'ledger', 'never'] as const
 
 interface Options {
-  /** Stripe's package makes the requests. The provider then fails the first attempt of each refund. */
+  /**
+   * Stripe's package makes the requests. The provider then fails the first attempt of each refund.
+   */
   readonly hasSdk?: boolean
   readonly compile?: (source: string) => Promise<string>
 }

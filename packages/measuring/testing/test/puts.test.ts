@@ -1,4 +1,5 @@
-// Tests what a put does with what it finds: a put of code only creates, and a value reaches an object with code only as an update.
+// Tests what a put does with what it finds: a put of code only creates, and a value reaches an
+// object with code only as an update.
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
 import { createUser } from '@halley/client'

@@ -1,4 +1,5 @@
-// An object whose siblings have reached a limit is repaired as the error advises: by a deploy with an onMerge.
+// An object whose siblings have reached a limit is repaired as the error advises: by a deploy with
+// an onMerge.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createOperatorKey } from 'halley'
@@ -58,7 +59,9 @@ async function begin(options: TestNetworkOptions = {}) {
     for (let left = count - 1; left > 0; left--) await split(left === 1 ? timers : 0)
     assert.equal(siblings(), count)
   }
-  /** Checks that the object has all items in one version, takes puts, and merges the next siblings. */
+  /**
+   * Checks that the object has all items in one version, takes puts, and merges the next siblings.
+   */
   const works = async () => {
     await add(east)
     await split()

@@ -1,4 +1,5 @@
-// The requests of workflows in the outbox, in simulated networks. A class stands for the workflow's runtime, so that each part is seen.
+// The requests of workflows in the outbox, in simulated networks. A class stands for the workflow's
+// runtime, so that each part is seen.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BODY_BYTES, type Value } from '@halley/model'

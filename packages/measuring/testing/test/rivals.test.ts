@@ -1,4 +1,5 @@
-// A stranger creates an object under a taken key during a partition. Afterwards it has no power over the real one.
+// A stranger creates an object under a taken key during a partition. Afterwards it has no power
+// over the real one.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
@@ -27,7 +28,10 @@ const spy = (onUpdate: string): string => `export default {
   onDelete () { return false }
 }`
 
-/** The real object is at its three homes, and the stranger's at the three other nodes, until the partition heals. */
+/**
+ * The real object is at its three homes, and the stranger's at the three other nodes, until the
+ * partition heals.
+ */
 async function withRival(network: TestNetwork, code: string): Promise<TestNode> {
   await network.nodes[0]!.as('alice').put(KEY, { code: REAL })
   await network.advance('1s')

@@ -1,4 +1,5 @@
-// Rooms under seeded faults (room-faults.ts), and planted faults that show that its checks can fail.
+// Rooms under seeded faults (room-faults.ts), and planted faults that show that its checks can
+// fail.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// Rooms in the test network: presence, broadcasts, the hooks, and bad input. rooms-faults.test.ts adds random faults.
+// Rooms in the test network: presence, broadcasts, the hooks, and bad input. rooms-faults.test.ts
+// adds random faults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from '@halley/aso'
@@ -16,7 +17,8 @@ async function start(nodes = 5) {
   const network = await createTestNetwork({ nodes, story: false })
   const [a, b, c] = network.nodes as [TestNode, TestNode, TestNode]
   await a.classes.deploy('board', { code })
-  // New groups hand their leadership over, after which clients would be told that they have missed events.
+  // New groups hand their leadership over, after which clients would be told that they have missed
+  // events.
   await network.advance('20s')
   const join = async (node: Pick<TestNode, 'room'>, name?: string) => {
     const room = node.room<Board>('board', 'b', { presence: { x: 0 }, args: [name] })

@@ -1,4 +1,5 @@
-// How many round trips between nodes a request waits for. Where nodes are far apart, nothing else matters.
+// How many round trips between nodes a request waits for. Where nodes are far apart, nothing else
+// matters.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeContext } from '@halley/model'

@@ -6,7 +6,9 @@ import type { ExportedObject } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 
-/** A get runs its payload: a list of [method of comet.rows, …arguments], or of the commands here. */
+/**
+ * A get runs its payload: a list of [method of comet.rows, …arguments], or of the commands here.
+ */
 const shelf = (more = '') => `export default {
   events: 0,
   onGet({ payload }) {

@@ -1,4 +1,5 @@
-// A node of an open network creates an object under a taken key while it is offline. The key stays with the object that its homes held.
+// A node of an open network creates an object under a taken key while it is offline. The key stays
+// with the object that its homes held.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256 } from '@halley/model'

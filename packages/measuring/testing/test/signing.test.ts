@@ -1,4 +1,5 @@
-// Tests the option `user`, with which a node signs requests as a user of the client. The test network verifies the real signatures.
+// Tests the option `user`, with which a node signs requests as a user of the client. The test
+// network verifies the real signatures.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createUser } from '@halley/client'

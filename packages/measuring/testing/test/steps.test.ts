@@ -1,4 +1,5 @@
-// Steps in the author's own process, in the test network: their values and errors, their retries, and cancellations.
+// Steps in the author's own process, in the test network: their values and errors, their retries,
+// and cancellations.
 import assert from 'node:assert/strict'
 import { cp, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -17,7 +18,10 @@ const served = (functions: object) => ({
   secret
 })
 
-/** The sources as an installed package. The bundler treats those of a checkout as the author's own, whose cleanup it marks. */
+/**
+ * The sources as an installed package. The bundler treats those of a checkout as the author's own,
+ * whose cleanup it marks.
+ */
 async function installed(t: TestContext): Promise<string> {
   const packages = join(temporaryFolder(t), 'node_modules')
   const copy = async (name: string, from: string, exports: object) => {

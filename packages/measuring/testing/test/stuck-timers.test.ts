@@ -1,4 +1,5 @@
-// Timers that lack their quorum hold up no others, in whole nodes with the real sandbox and the real index of timers.
+// Timers that lack their quorum hold up no others, in whole nodes with the real sandbox and the
+// real index of timers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNode } from '../src/index.ts'

@@ -1,4 +1,5 @@
-// A stuck object shows in its log, in an inspection and in the health, and its remedy ends that. What is resolved at once shows nowhere.
+// A stuck object shows in its log, in an inspection and in the health, and its remedy ends that.
+// What is resolved at once shows nowhere.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createOperatorKey, type PutOptions } from 'halley'

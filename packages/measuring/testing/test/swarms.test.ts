@@ -1,4 +1,5 @@
-// `topics.join` in the test network: who gets a socket to whom, and when. test/libp2p/swarms.test.ts has the sockets of real nodes.
+// `topics.join` in the test network: who gets a socket to whom, and when.
+// test/libp2p/swarms.test.ts has the sockets of real nodes.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'

@@ -116,7 +116,8 @@ describe('test network: timers of the object', () => {
       await node.put('moody', { code })
       await network.advance('10m')
       const { n } = (await node.get('moody')).value as { n: number }
-      // Every tick counts once, although half of them have failed at first. The last ones may still be due.
+      // Every tick counts once, although half of them have failed at first. The last ones may still
+      // be due.
       assert.ok(n >= 8 && n <= 10, `${n} of 10`)
     }))
 })

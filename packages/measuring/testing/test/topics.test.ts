@@ -1,4 +1,5 @@
-// Topics on a simulated open network, with the real bucket in the real sandbox, under the default limits and budgets.
+// Topics on a simulated open network, with the real bucket in the real sandbox, under the default
+// limits and budgets.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { sha256, type Value } from '@halley/model'
@@ -34,7 +35,10 @@ async function entriesAt(node: TestNode) {
 
 const keyOf = (name: string) => generateKeyPairFromSeed('Ed25519', Buffer.from(sha256(name), 'hex'))
 
-/** A peer that borrows a node for its requests, so that there can be thousands. It renews only when it is told to. */
+/**
+ * A peer that borrows a node for its requests, so that there can be thousands. It renews only when
+ * it is told to.
+ */
 async function peerAt(network: TestNetwork, number: number, parts: Partial<TopicParts> = {}) {
   const vector = [...Buffer.from(sha256(`place ${number}`), 'hex').subarray(0, 3)].map(
     (byte) => (byte - 128) * 0.6
@@ -263,7 +267,8 @@ test('a new topic takes one request, and as many round trips as a put with a con
   await visitor.put('first', { value: 1 })
   const { context } = await visitor.get('second')
   assert.equal(await roundTrips(() => visitor.put('second', { value: 1, context })), 3)
-  // A put without a context replaces what it has not seen, so its coordinator asks for permission first.
+  // A put without a context replaces what it has not seen, so its coordinator asks for permission
+  // first.
   assert.equal(await roundTrips(() => visitor.put('third', { value: 1 })), 4)
   assert.equal(await roundTrips(() => visitor.topics.announce('chat')), 3)
   assert.equal(await roundTrips(() => visitor.topics.withdraw('chat')), 3)

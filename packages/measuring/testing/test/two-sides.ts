@@ -25,7 +25,10 @@ export async function twoSides(code: string | undefined, options: TestNetworkOpt
       network.heal()
       await network.advance('1m')
     },
-    /** Heals the partition, and waits until the siblings have met, but not until the merge in the background. */
+    /**
+     * Heals the partition, and waits until the siblings have met, but not until the merge in the
+     * background.
+     */
     async meet(key = 'k') {
       network.heal()
       for (let tries = 0; (await right.inspect(key)).versions.length < 2; tries++) {

@@ -1,4 +1,5 @@
-// What a test is told when a node never answers, which only a bug of Halley can cause. A fake simulation stands for such a node.
+// What a test is told when a node never answers, which only a bug of Halley can cause. A fake
+// simulation stands for such a node.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { DEFAULT_QUORUM, OBJECT_LIMITS } from '@halley/model'

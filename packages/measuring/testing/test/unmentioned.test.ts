@@ -1,4 +1,5 @@
-// What a deploy, a share or a put does not mention stays, and no timer runs that nobody has asked for.
+// What a deploy, a share or a put does not mention stays, and no timer runs that nobody has asked
+// for.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createUser, ownedKeys } from '@halley/client'

@@ -1,4 +1,5 @@
-// On an open network, the requests that need a node named by --allow-export fail at any other before they change anything.
+// On an open network, the requests that need a node named by --allow-export fail at any other
+// before they change anything.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { ExportedSend } from 'halley'

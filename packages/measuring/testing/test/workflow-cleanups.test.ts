@@ -1,5 +1,5 @@
-// The limits of resuming a cleanup, the time that a cleanup has, and the failed cleanups of runs that nobody has cancelled.
-// The tests share one network, in which each body is a run of its own.
+// The limits of resuming a cleanup, the time that a cleanup has, and the failed cleanups of runs
+// that nobody has cancelled. The tests share one network, in which each body is a run of its own.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { RULES } from '@halley/model'
@@ -20,7 +20,9 @@ const undoing = (cleanup: string, work = "await comet.receive('go')") =>
   `try { ${work} } catch (error) { await comet.cleanup(async () => { ${cleanup} }); throw error }`
 const FAIL = "throw new Error('no')"
 
-/** `pay(path)` throws unless the provider accepts. `IS_FIXED` is true in the code of `resumeFixed`. */
+/**
+ * `pay(path)` throws unless the provider accepts. `IS_FIXED` is true in the code of `resumeFixed`.
+ */
 const BODIES: Record<string, string> = {
   void: undoing("await pay('void')"),
   thrown: undoing(`await pay('void'); ${FAIL}`),
@@ -81,7 +83,10 @@ export default async function flow(body) {
 type Reply = number | 'reset' | Promise<Response> | Response
 const NEVER = new Promise<Response>(() => {})
 
-/** For each run: the provider's next replies by path, and what it has received. It accepts a request for which it has no reply. */
+/**
+ * For each run: the provider's next replies by path, and what it has received. It accepts a request
+ * for which it has no reply.
+ */
 const providers = new Map<
   string,
   { replies: Record<string, Reply[]>; seen: string[]; keys: Set<unknown> }

@@ -1,4 +1,5 @@
-// The metrics of runs follow from their states before and after an event. packages/tools/cli/test/runs.test.ts reads them from a real node.
+// The metrics of runs follow from their states before and after an event.
+// packages/tools/cli/test/runs.test.ts reads them from a real node.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { countRunEvent } from '@halley/classes'

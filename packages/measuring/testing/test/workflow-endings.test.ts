@@ -1,4 +1,5 @@
-// How runs end and begin again: a second or a forced cancellation, cleanup that fails, and the clock after a restart.
+// How runs end and begin again: a second or a forced cancellation, cleanup that fails, and the
+// clock after a restart.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HalleyError } from 'halley'

@@ -1,4 +1,5 @@
-// Runs of workflows under faults: a leader that dies at every step, a restore at every step, and a journal that this release must replay.
+// Runs of workflows under faults: a leader that dies at every step, a restore at every step, and a
+// journal that this release must replay.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'

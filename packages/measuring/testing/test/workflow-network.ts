@@ -1,4 +1,5 @@
-// A test network with the workflow `flow`. Each of its runs has an instance of `log`, and may fetch from a slow destination.
+// A test network with the workflow `flow`. Each of its runs has an instance of `log`, and may fetch
+// from a slow destination.
 import type { TestContext } from 'node:test'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
@@ -20,7 +21,10 @@ interface Options extends TestNetworkOptions {
   readonly compile?: (source: string) => Promise<string>
 }
 
-/** @param body of the function, from line 4 of its file on. `https://out.test/held` answers after `release()`, and other paths never */
+/**
+ * @param body of the function, from line 4 of its file on. `https://out.test/held` answers after
+ *   `release()`, and other paths never
+ */
 export async function startFlow(
   t: TestContext,
   body: string,

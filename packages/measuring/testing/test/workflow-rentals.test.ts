@@ -1,4 +1,5 @@
-// A rental with declared cleanup, in many styles, is cancelled at every step. Each style runs from the author's file and from a package.
+// A rental with declared cleanup, in many styles, is cancelled at every step. Each style runs from
+// the author's file and from a package.
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,7 +8,10 @@ import { type TestContext, test } from 'node:test'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
-/** Each gets `post`, `cleanup`, `signed` and `signal`, and books what is in BOOKINGS. `undoAll` undoes a list, the last item first. */
+/**
+ * Each gets `post`, `cleanup`, `signed` and `signal`, and books what is in BOOKINGS. `undoAll`
+ * undoes a list, the last item first.
+ */
 const STYLES: Record<string, string> = {
   'a list of undos': `const undo = []
     try { await book(undo); await finish() } catch (error) { await cleanup(() => undoAll(undo)); throw error }`,
@@ -93,7 +97,10 @@ export default async function rent(style, isOwn) {
   await (isOwn ? stylesWith : ofPackage)({ post, signed, cleanup: comet.cleanup, signal: comet.signal })[style]()
 }`
 
-/** The step during which the cancellation comes, and what the destination has to perform in the end. In the last one, the key is refused. */
+/**
+ * The step during which the cancellation comes, and what the destination has to perform in the end.
+ * In the last one, the key is refused.
+ */
 const MOMENTS: Record<string, string> = {
   hold: 'hold unhold',
   insure: 'hold insure uninsure unhold',

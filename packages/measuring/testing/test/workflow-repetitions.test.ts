@@ -1,4 +1,5 @@
-// The node's own repetition of a workflow's request must not hide that the outcome of the first attempt is unknown.
+// The node's own repetition of a workflow's request must not hide that the outcome of the first
+// attempt is unknown.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { startFlow } from './workflow-network.ts'

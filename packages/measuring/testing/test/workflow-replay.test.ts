@@ -1,4 +1,5 @@
-// Ordinary code sees the same in a replay as it did the first time, and a bad value is an error that it can catch.
+// Ordinary code sees the same in a replay as it did the first time, and a bad value is an error
+// that it can catch.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RULES } from '@halley/model'

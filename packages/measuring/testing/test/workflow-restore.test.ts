@@ -1,4 +1,5 @@
-// The manual's workflows that move money make their idempotency keys themselves, so a restore into an empty cluster pays nothing twice.
+// The manual's workflows that move money make their idempotency keys themselves, so a restore into
+// an empty cluster pays nothing twice.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'

@@ -1,4 +1,5 @@
-// A cleanup that has not finished: how it is found and resumed, and when a second cancellation gives it up.
+// A cleanup that has not finished: how it is found and resumed, and when a second cancellation
+// gives it up.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { RULES } from '@halley/model'

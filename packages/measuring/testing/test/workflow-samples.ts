@@ -1,4 +1,5 @@
-// Sample workflows, and a simulation that kills the leader of a run at one moment after the other (workflow-faults.test.ts).
+// Sample workflows, and a simulation that kills the leader of a run at one moment after the other
+// (workflow-faults.test.ts).
 import assert from 'node:assert/strict'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
@@ -43,7 +44,8 @@ export const SAMPLES = {
 }
 
 /**
- * Runs the sample once for each `everyMs` that it takes, and kills the leader of its run then. Returns the number of runs.
+ * Runs the sample once for each `everyMs` that it takes, and kills the leader of its run then.
+ * Returns the number of runs.
  * @throws AssertionError if a result or an effect differs from that of a run without faults
  */
 export async function killAtEveryStep(

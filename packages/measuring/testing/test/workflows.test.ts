@@ -1,4 +1,5 @@
-// Workflows in the test network: what a run can await, how it ends, and that it continues through faults and deploys.
+// Workflows in the test network: what a run can await, how it ends, and that it continues through
+// faults and deploys.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { warningsIn } from '@halley/model'

@@ -1,4 +1,5 @@
-// The names that `comet` has in any kind of code, for the linter. A test compares them with the sandbox's.
+// The names that `comet` has in any kind of code, for the linter. A test compares them with the
+// sandbox's.
 
 export const COMET_MEMBERS: ReadonlySet<string> = new Set([
   ...[

@@ -1,5 +1,5 @@
-// The type of the global `comet`, through which handlers use their node and the network, and the types of its
-// arguments and results. An object's file declares it:
+// The type of the global `comet`, through which handlers use their node and the network, and the
+// types of its arguments and results. An object's file declares it:
 //
 //   declare const comet: Comet
 
@@ -7,9 +7,14 @@ import type { AnyClass, Receiver } from './remote.ts'
 import type { Rows } from './rows.ts'
 
 export interface Comet {
-  /** The rows of an ordered object, sorted by key. `rows.within<Card>('card/')` returns a typed view of some of them. */
+  /**
+   * The rows of an ordered object, sorted by key. `rows.within<Card>('card/')` returns a typed view
+   * of some of them.
+   */
   readonly rows: Rows
-  /** Returns the time in milliseconds since 1970, by the clock of the node that runs the handler. */
+  /**
+   * Returns the time in milliseconds since 1970, by the clock of the node that runs the handler.
+   */
   getSystemTime(): number
   /** An alias of `getSystemTime`, for the programs of the Comet paper. */
   systemTime(): number
@@ -17,24 +22,32 @@ export interface Comet {
   getNodeIP(): string
   /** Returns the libp2p peer id of the node that runs the handler. */
   getNodeID(): string
-  /** Returns the node's network coordinates, or undefined until the node has measured a round trip. */
+  /**
+   * Returns the node's network coordinates, or undefined until the node has measured a round trip.
+   */
   coordinates(): Coordinates | undefined
   /** Returns the key under which the object is stored. */
   getASOKey(): string
   /**
-   * Returns a value that stays in memory between the calls of an ordered instance, such as a parsed document. `load` builds it from the
-   * state and the rows whenever it is missing, which can happen in any call. If a call fails, its changes to the value are discarded.
+   * Returns a value that stays in memory between the calls of an ordered instance, such as a parsed
+   * document. `load` builds it from the state and the rows whenever it is missing, which can happen
+   * in any call. If a call fails, its changes to the value are discarded.
    */
   cached<T>(name: string, load: () => T): T
   /** Makes the next `comet.cached` of this name load its value again. */
   dropCached(name: string): void
   /** Returns the number of bytecode instructions that this event may still use. */
   remaining(): number
-  /** Returns the SHA-256 hash of bytes or of a UTF-8 string, in hex. `onMerge` may use it, because the result is the same at every node. */
+  /**
+   * Returns the SHA-256 hash of bytes or of a UTF-8 string, in hex. `onMerge` may use it, because
+   * the result is the same at every node.
+   */
   hash(data: string | Uint8Array): string
   /**
-   * Checks an Ed25519 signature. Returns false if the signature is wrong, or if the key or the signature is malformed.
-   * @param publicKey 32 bytes, or a string of them in base64url, as `halley keygen` prints it, or in hex
+   * Checks an Ed25519 signature. Returns false if the signature is wrong, or if the key or the
+   * signature is malformed.
+   * @param publicKey 32 bytes, or a string of them in base64url, as `halley keygen` prints it, or
+   *   in hex
    * @param signature 64 bytes, or a string of them in base64url or hex
    */
   verify(
@@ -46,23 +59,28 @@ export interface Comet {
   log(...parts: readonly unknown[]): void
   /** Deletes the object after this event. In `onPut` it fails the event: return `null` there. */
   deleteSelf(): void
-  /** Sets a timer, which runs `onTimer`. It replaces the timer of the same name. An object has at most 16 timers. In `onMerge`, it needs `at`. */
+  /**
+   * Sets a timer, which runs `onTimer`. It replaces the timer of the same name. An object has at
+   * most 16 timers. In `onMerge`, it needs `at`.
+   */
   setTimer(name: string, options: TimerOptions): void
   /** Removes the timer, if there is one. */
   clearTimer(name: string): void
   /**
-   * Sends a message from one ordered object to another: `comet.send<Account>('account/bob').deposit(5)`. It commits with this event, and
-   * takes effect exactly once, after this object's earlier messages to that receiver. The result goes to `onAnswer`.
+   * Sends a message from one ordered object to another:
+   * `comet.send<Account>('account/bob').deposit(5)`. It commits with this event, and takes effect
+   * exactly once, after this object's earlier messages to that receiver. The result goes to
+   * `onAnswer`.
    */
   send<T = AnyClass>(key: string, options?: SendOptions): Receiver<T>
   /**
-   * Sends an HTTP request from an ordered object to a destination that the operator has named. It commits with this event, and is delivered
-   * at least once. The response goes to `onAnswer`.
+   * Sends an HTTP request from an ordered object to a destination that the operator has named. It
+   * commits with this event, and is delivered at least once. The response goes to `onAnswer`.
    */
   webhook(destination: string, options?: WebhookOptions): void
   /**
-   * With `nodes`, runs `onGet` on this object's copies at those nodes. `key` must be the object's own key.
-   * All promises of `comet` reject with an Error that has a `code`.
+   * With `nodes`, runs `onGet` on this object's copies at those nodes. `key` must be the object's
+   * own key. All promises of `comet` reject with an Error that has a `code`.
    */
   get(
     key: string,
@@ -70,22 +88,22 @@ export interface Comet {
     payload?: unknown
   ): Promise<readonly NodeAnswer[]>
   /**
-   * Without `nodes`, reads another object as a client would, and resolves to undefined if that object does not exist. This requires code
-   * that an operator has signed.
+   * Without `nodes`, reads another object as a client would, and resolves to undefined if that
+   * object does not exist. This requires code that an operator has signed.
    */
   get(key: string, nodes?: undefined, payload?: unknown): Promise<unknown>
   /**
-   * `put(key, value)` sends an update to another object, and rejects with NOT_FOUND if that object does not exist. This requires code that an
-   * operator has signed.
+   * `put(key, value)` sends an update to another object, and rejects with NOT_FOUND if that object
+   * does not exist. This requires code that an operator has signed.
    */
   put(key: string, data: unknown): Promise<unknown>
   // Before the overload above, this one would also take the calls whose key has the type `any`.
   /** `put(this, nodes)` stores extra copies of this object on the given nodes. */
   put(object: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /**
-   * `put(key, this, nodes)` is the long form of `put(this, nodes)`, in which `key` must be the object's own key. The copies have the state
-   * at the end of the event. Each node keeps its copy for half an hour after the last such call. The homes of the object always keep
-   * theirs.
+   * `put(key, this, nodes)` is the long form of `put(this, nodes)`, in which `key` must be the
+   * object's own key. The copies have the state at the end of the event. Each node keeps its copy
+   * for half an hour after the last such call. The homes of the object always keep theirs.
    */
   put(
     key: string,
@@ -93,13 +111,13 @@ export interface Comet {
     nodes: readonly (string | Neighbor)[]
   ): Promise<readonly NodeTook[]>
   /**
-   * Deletes a plain value, or another object whose `onDelete` permits it. Resolves to false if there is none.
-   * This requires code that an operator has signed.
+   * Deletes a plain value, or another object whose `onDelete` permits it. Resolves to false if
+   * there is none. This requires code that an operator has signed.
    */
   delete(key: string, payload?: unknown): Promise<boolean>
   /**
-   * Finds the nodes that are responsible for a key, by default the object's own. With `unreachable`, the result includes nodes that are not
-   * responding.
+   * Finds the nodes that are responsible for a key, by default the object's own. With
+   * `unreachable`, the result includes nodes that are not responding.
    */
   lookup(
     key?: string,
@@ -113,13 +131,13 @@ export interface Comet {
   /** Sends the same reply to up to 1,024 waiting callers. This counts as one action. */
   replyAll(capabilities: readonly string[], data?: unknown): void
   /**
-   * Returns whether the caller with this capability may still be waiting. The result becomes false about a minute after the caller's
-   * deadline.
+   * Returns whether the caller with this capability may still be waiting. The result becomes false
+   * about a minute after the caller's deadline.
    */
   isWaiting(capability: string): boolean
   /**
-   * Sets the answer that the client gets once the event is durable. You can use it in a put, a delete, or a get whose `onGet` returns
-   * nothing.
+   * Sets the answer that the client gets once the event is durable. You can use it in a put, a
+   * delete, or a get whose `onGet` returns nothing.
    */
   answer(value?: unknown): void
 }
@@ -134,11 +152,16 @@ export interface WebhookOptions extends SendOptions {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** A path to append to the destination's URL. It may include a query string. */
   readonly path?: string
-  /** A string or bytes are sent as they are, `URLSearchParams` as a form, and any other value as JSON. */
+  /**
+   * A string or bytes are sent as they are, `URLSearchParams` as a form, and any other value as
+   * JSON.
+   */
   readonly body?: unknown
   /** The Content-Type header. By default, it is derived from the type of the body. */
   readonly contentType?: string
-  /** The webhook fails permanently after this many attempts. Default: 440, which take three days. */
+  /**
+   * The webhook fails permanently after this many attempts. Default: 440, which take three days.
+   */
   readonly attempts?: number
 }
 
@@ -171,7 +194,10 @@ export type Answer<Context = unknown> = {
     /** The message of the error. */
     readonly message: string
   }
-  /** An earlier answer said that it had failed. An operator has resent it since, and it has succeeded. */
+  /**
+   * An earlier answer said that it had failed. An operator has resent it since, and it has
+   * succeeded.
+   */
   readonly resent?: true
 } & (
   | {
@@ -202,7 +228,10 @@ export interface Neighbor {
   readonly id: string
   /** IP address of the node, if the node that runs the handler knows it. */
   readonly address?: string
-  /** Whether this neighbor has stopped responding. It is set only by a lookup with the option `unreachable`. */
+  /**
+   * Whether this neighbor has stopped responding. It is set only by a lookup with the option
+   * `unreachable`.
+   */
   readonly unreachable?: boolean
 }
 
@@ -244,8 +273,8 @@ export type NodeAnswer =
     }
 
 /**
- * The network coordinates of a node. They estimate the round-trip time between any two nodes: the distance between their vectors plus both
- * heights.
+ * The network coordinates of a node. They estimate the round-trip time between any two nodes: the
+ * distance between their vectors plus both heights.
  */
 export interface Coordinates {
   /** The node's position in three dimensions, in milliseconds. */
@@ -260,17 +289,23 @@ export interface Coordinates {
 export type Duration = number | string
 
 /**
- * The schedule of a timer. `after` or `at` sets the first tick, and `every` makes the timer repeat. With only `every`, the first tick comes
- * after one interval.
+ * The schedule of a timer. `after` or `at` sets the first tick, and `every` makes the timer repeat.
+ * With only `every`, the first tick comes after one interval.
  */
 export interface TimerOptions {
   /** Time until the first tick. It cannot be combined with `at`. */
   readonly after?: Duration
-  /** The time of the first tick: a Date, or milliseconds since 1970. It cannot be combined with `after`. */
+  /**
+   * The time of the first tick: a Date, or milliseconds since 1970. It cannot be combined with
+   * `after`.
+   */
   readonly at?: Date | number
   /** Interval between ticks. Without it the timer runs once. */
   readonly every?: Duration
-  /** `primary` (the default): one tick for the object. `replica`: a tick at each replica, which can only change `local`. */
+  /**
+   * `primary` (the default): one tick for the object. `replica`: a tick at each replica, which can
+   * only change `local`.
+   */
   readonly on?: 'primary' | 'replica'
 }
 
@@ -278,7 +313,10 @@ export interface TimerOptions {
 export interface Tick {
   /** Name of the timer. */
   readonly name: string
-  /** When the tick was due, in milliseconds since 1970. If several ticks were missed, the first of them. */
+  /**
+   * When the tick was due, in milliseconds since 1970. If several ticks were missed, the first of
+   * them.
+   */
   readonly due: number
   /** Number of further ticks that were missed. This event replaces them. */
   readonly missed: number

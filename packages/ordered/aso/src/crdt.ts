@@ -1,10 +1,14 @@
-// The types of fields that merge by themselves, as TypeScript and Node.js see them. A bundle gets the sandbox's instead (sandbox/src/guest/crdt). Here each
-// function returns the field's initial value, which is also what gives the field its type.
+// The types of fields that merge by themselves, as TypeScript and Node.js see them. A bundle gets
+// the sandbox's instead (sandbox/src/guest/crdt). Here each function returns the field's initial
+// value, which is also what gives the field its type.
 
 /** An element of a `crdt.set()`, or a key of a `crdt.map()`. */
 export type CrdtKey = string | number | bigint | boolean | null
 
-/** The functions that declare how a field of an always-writable object merges. Use them as the field's initial value. */
+/**
+ * The functions that declare how a field of an always-writable object merges. Use them as the
+ * field's initial value.
+ */
 export interface Crdt {
   /** An integer. Concurrent changes add up, so no increment or decrement is lost. */
   counter(initial?: number): number
@@ -17,13 +21,15 @@ export interface Crdt {
   /** A number or a `Date`. Of concurrent assignments, the lowest wins, and `null` loses. */
   min: Extreme
   /**
-   * A `Map` whose values merge by themselves. If an entry is written and removed concurrently, it stays.
-   * @param entry the type of the values, such as `crdt.counter()`, or a plain object whose fields merge one by one. A number
-   * or a collection in it needs a type of its own
+   * A `Map` whose values merge by themselves. If an entry is written and removed concurrently, it
+   * stays.
+   * @param entry the type of the values, such as `crdt.counter()`, or a plain object whose fields
+   *   merge one by one. A number or a collection in it needs a type of its own
    */
   map<Entry, Key extends CrdtKey = string>(entry: Entry): Map<Key, Entry>
   /**
-   * A field that had another name in earlier code. It keeps its data and its history, and `onUpgrade` finds it under the new name.
+   * A field that had another name in earlier code. It keeps its data and its history, and
+   * `onUpgrade` finds it under the new name.
    * @param type the field's type, such as `crdt.counter()`
    */
   renamed<Value>(oldName: string, type: Value): Value
@@ -37,7 +43,10 @@ interface Extreme {
 
 const extreme = ((initial: unknown = null) => initial) as Extreme
 
-/** Declares how a field merges: `likes = crdt.counter()`. In a single object, it is also available as a global. */
+/**
+ * Declares how a field merges: `likes = crdt.counter()`. In a single object, it is also available
+ * as a global.
+ */
 export const crdt: Crdt = {
   counter: (initial = 0) => initial,
   set: (elements) => new Set(elements),

@@ -51,7 +51,10 @@ export function mistakeAt(place: Required<Place>, message: string, cause?: unkno
   return new SourceError('CODE_INVALID', `${file}:${line}:${column}: ${message}`, place, cause)
 }
 
-/** For `catch`: ignores a file that cannot be read or parsed. The bundler reports it if the code needs more of it than types. */
+/**
+ * For `catch`: ignores a file that cannot be read or parsed. The bundler reports it if the code
+ * needs more of it than types.
+ */
 export function unlessFaulty(error: unknown): undefined {
   if (!(error instanceof SourceError)) throw error
 }

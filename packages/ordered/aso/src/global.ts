@@ -1,4 +1,5 @@
-// The values that objects import from 'halley-dht/object', as Node.js sees them, for example in unit tests. A bundle gets guest/object.js instead.
+// The values that objects import from 'halley-dht/object', as Node.js sees them, for example in
+// unit tests. A bundle gets guest/object.js instead.
 import type { Comet } from './comet.ts'
 import type { Caller } from './object.ts'
 import type { WorkflowComet } from './workflows/comet.ts'
@@ -7,13 +8,16 @@ interface CometInClass extends Comet, WorkflowComet {
   /** The id of this instance or run: `plans` for `board/plans`. */
   readonly id: string
   /**
-   * The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. In a workflow, it is the
-   * client that started the run.
+   * The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and
+   * `selectReplicas` have none. In a workflow, it is the client that started the run.
    */
   readonly caller: Caller
 }
 
-/** The API through which an object talks to its node. Outside the sandbox, it forwards to `globalThis.comet`, which a unit test may set. */
+/**
+ * The API through which an object talks to its node. Outside the sandbox, it forwards to
+ * `globalThis.comet`, which a unit test may set.
+ */
 export const comet = new Proxy({} as CometInClass, {
   get(_, name) {
     const { comet: actual } = globalThis as { comet?: object }
@@ -25,14 +29,20 @@ export const comet = new Proxy({} as CometInClass, {
   }
 })
 
-/** An error for the caller of a method, which receives its code and its message: `throw new Refusal('SEAT_TAKEN', 'seat 12 is taken')`. */
+/**
+ * An error for the caller of a method, which receives its code and its message: `throw new
+ * Refusal('SEAT_TAKEN', 'seat 12 is taken')`.
+ */
 export class Refusal extends Error {
   /** The name of the error's class. */
   override name = 'Refusal'
   /** The code that the caller receives, such as `SEAT_TAKEN`. */
   readonly code: string
 
-  /** @param code at most 64 capitals, digits and underscores, beginning with a capital. The sandbox passes on no other. */
+  /**
+   * @param code at most 64 capitals, digits and underscores, beginning with a capital. The sandbox
+   *   passes on no other.
+   */
   constructor(code: string, message: string = code) {
     super(message)
     if (!/^[A-Z][A-Z0-9_]{0,63}$/.test(code))
@@ -41,7 +51,10 @@ export class Refusal extends Error {
   }
 }
 
-/** Lowers the limits of a class: `static limits = limits({ memoryBytes: 8_000_000 })`. The bundler reads the numbers from the source. */
+/**
+ * Lowers the limits of a class: `static limits = limits({ memoryBytes: 8_000_000 })`. The bundler
+ * reads the numbers from the source.
+ */
 export function limits(lowered: {
   /** Bytecode instructions of one call. */
   readonly instructions?: number
@@ -53,7 +66,10 @@ export function limits(lowered: {
   return lowered
 }
 
-/** Lets a class answer HTTP requests from anybody, with its method `onRequest`: `static http = http()`. */
+/**
+ * Lets a class answer HTTP requests from anybody, with its method `onRequest`:
+ * `static http = http()`.
+ */
 export function http(): true {
   return true
 }

@@ -1,5 +1,6 @@
-// The warnings about an onMerge. It first runs after a partition, so without them its author would hear of a mistake months later.
-// The linter makes these checks for a single object (lint.ts), and the bundler for an always-writable class.
+// The warnings about an onMerge. It first runs after a partition, so without them its author would
+// hear of a mistake months later. The linter makes these checks for a single object (lint.ts), and
+// the bundler for an always-writable class.
 import type { Node } from '@babel/types'
 import type { Calls, GlobalCall } from './syntax/calls.ts'
 
@@ -14,7 +15,10 @@ const RANDOMNESS =
 const ELSEWHERE = 'note in the state what is needed, and let another handler make the call'
 const ABSOLUTE = 'give it a time from the merged state, as in comet.setTimer(name, { at })'
 
-/** The globals that throw in a merge (sandbox/src/guest), and what to do instead. A test compares them with the sandbox's. */
+/**
+ * The globals that throw in a merge (sandbox/src/guest), and what to do instead. A test compares
+ * them with the sandbox's.
+ */
 const IMPURE: readonly (readonly [path: RegExp, advice: string])[] = [
   [/^(?:Date\.now|performance\.now|comet\.(?:getSystemTime|systemTime))$/, CLOCK],
   [/^(?:Math\.random|crypto\.(?:getRandomValues|randomUUID|subtle\.generateKey))$/, RANDOMNESS],
@@ -29,7 +33,10 @@ const IMPURE: readonly (readonly [path: RegExp, advice: string])[] = [
 /** Longer names are cut, because the code may be a stranger's. */
 const NAME_CHARACTERS = 64
 
-/** @param merges whether the object merges although its source may show no onMerge, as with crdt fields */
+/**
+ * @param merges whether the object merges although its source may show no onMerge, as with crdt
+ *   fields
+ */
 export function mergeFindings(calls: Calls, merges: boolean): MergeFinding[] {
   const { methods } = calls
   if (!merges && !methods.includes('onMerge')) return []

@@ -1,9 +1,10 @@
 // A linter for the code of objects: finds code that runs, but does not do what it seems to.
 //
-// The checks are static, so they cover all handlers, including untried ones. They miss what only a run can show, so they
-// only warn, and never refuse code.
+// The checks are static, so they cover all handlers, including untried ones. They miss what only a
+// run can show, so they only warn, and never refuse code.
 //
-// Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask about one function or class is worked out once.
+// Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask
+// about one function or class is worked out once.
 import type { Node } from '@babel/types'
 import { hasIntl } from '@halley/model'
 import { isNearMiss, nearestName } from '@halley/model/spelling'
@@ -37,7 +38,10 @@ interface Finding extends Pick<Warning, 'message' | 'isAboutMerges'> {
   readonly at?: Node | undefined
 }
 
-/** Each use of a name searches the scopes around it, so their nesting is limited. A function and its body count as two. */
+/**
+ * Each use of a name searches the scopes around it, so their nesting is limited. A function and its
+ * body count as two.
+ */
 const MAX_DEPTH = 64
 
 const TOO_DEEP: Finding = {
@@ -45,8 +49,10 @@ const TOO_DEEP: Finding = {
 }
 
 /**
- * @param handlers the names that loading the code has found, which include those that the syntax does not show
- * @param withSiblings adds the warning about siblings, for a caller that knows how the object is stored
+ * @param handlers the names that loading the code has found, which include those that the syntax
+ *   does not show
+ * @param withSiblings adds the warning about siblings, for a caller that knows how the object is
+ *   stored
  */
 export function warningsOf(
   code: string,
@@ -67,7 +73,8 @@ export function warningsOf(
   ]
   const found =
     module.scopes.depth > MAX_DEPTH ? [TOO_DEEP] : checks.flatMap((check) => check(module))
-  // Each message is reported once. A Map keeps the last of equal keys, so reversing keeps the first place.
+  // Each message is reported once. A Map keeps the last of equal keys, so reversing keeps the first
+  // place.
   const first = new Map(found.toReversed().map((finding) => [finding.message, finding]))
   return [...first.values()]
     .map(({ at, ...warning }): Warning => {
@@ -77,7 +84,10 @@ export function warningsOf(
     .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
 }
 
-/** Moves the warnings about a bundle to the author's files, and drops those about packages. @param originOf reads the bundle's source map */
+/**
+ * Moves the warnings about a bundle to the author's files, and drops those about packages.
+ * @param originOf reads the bundle's source map
+ */
 export function inOwnFiles(
   bundle: string,
   warnings: readonly Warning[],
@@ -101,7 +111,10 @@ function memoized<Result>(compute: (node: Node) => Result): (node: Node) => Resu
   }
 }
 
-/** A parsed module and the object that it exports, with queries about what its expressions refer to and change. */
+/**
+ * A parsed module and the object that it exports, with queries about what its expressions refer to
+ * and change.
+ */
 class ObjectModule {
   readonly nodes: readonly Node[]
   readonly scopes: Scopes
@@ -154,7 +167,10 @@ class ObjectModule {
     )
   }
 
-  /** The expression, function or class that a name or a property stands for. Anything else stands for itself. */
+  /**
+   * The expression, function or class that a name or a property stands for. Anything else stands
+   * for itself.
+   */
   resolve(node: Node, depth = 0): Node {
     const next = node.type === 'ObjectProperty' ? node.value : this.initialiserOf(node)
     return next === undefined || depth === 16 ? node : this.resolve(next, depth + 1)
@@ -207,7 +223,9 @@ class ObjectModule {
   }
 }
 
-/** Code that the sandbox has loaded may still be too deep for the parser. It then gets no warnings. */
+/**
+ * Code that the sandbox has loaded may still be too deep for the parser. It then gets no warnings.
+ */
 function programOf(code: string): Node {
   try {
     return parseOutput(code)
@@ -264,7 +282,10 @@ function arrowsWithThis(module: ObjectModule): Finding[] {
   })
 }
 
-/** Finds an onUpgrade that adds a property of `previous` to the same one of `this`, which has that data already. */
+/**
+ * Finds an onUpgrade that adds a property of `previous` to the same one of `this`, which has that
+ * data already.
+ */
 function doubledByUpgrade(module: ObjectModule): Finding[] {
   const handler = module.resolve(module.members.get('onUpgrade') ?? module.exported)
   const [previous] = isFunction(handler) ? handler.params : []
@@ -367,7 +388,9 @@ function destructuredBy(node: Node): string[] {
 /** Each name is compared with all members, so their number is limited. */
 const MAX_UNKNOWN_MEMBERS = 20
 
-/** Names that the code takes from `comet`, which lacks them. In a timer, nobody would see the error. */
+/**
+ * Names that the code takes from `comet`, which lacks them. In a timer, nobody would see the error.
+ */
 function unknownMembers(module: ObjectModule): Finding[] {
   const { scopes } = module
   // An import of `comet` is bundled as a variable with the value `globalThis.comet`.
@@ -417,12 +440,16 @@ function faultyMerge({ scopes, exported }: ObjectModule, merges: boolean): Findi
   }))
 }
 
-/** Finds a counter of gets that has no crdt type, in an object without an onMerge. Mere reads on both sides of a partition then conflict. */
+/**
+ * Finds a counter of gets that has no crdt type, in an object without an onMerge. Mere reads on
+ * both sides of a partition then conflict.
+ */
 function unmergedCounter(module: ObjectModule): Finding[] {
   const mentions = (name: string) => module.nodes.some((node) => lastNameIn(node) === name)
   if (mentions('onMerge')) return []
   const hasTypes = mentions('crdt')
-  // A type may come from any expression, so beside types only a field such as `n: 0` is known to have none.
+  // A type may come from any expression, so beside types only a field such as `n: 0` is known to
+  // have none.
   const isUntyped = (target: Node | undefined): boolean => {
     if (!hasTypes) return true
     const isField = target !== undefined && isMember(target) && module.isState(target.object)

@@ -1,12 +1,19 @@
-// The types of a class's migrations, which change more rows than fit into one event (docs/build/deploying.md#migrating-many-rows). In a bundle,
-// guest/migrations.js runs them.
+// The types of a class's migrations, which change more rows than fit into one event
+// (docs/build/deploying.md#migrating-many-rows). In a bundle, guest/migrations.js runs them.
 import type { Row, RowRange } from './rows.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: the rows have shapes that today's types no longer describe
+// biome-ignore lint/suspicious/noExplicitAny: the rows have shapes that today's types no longer
+// describe
 export interface Migration<Value = any, Instance = any> extends RowRange {
-  /** Halley calls this function for each row in the range, in key order. It may put and delete rows, and change the instance. */
+  /**
+   * Halley calls this function for each row in the range, in key order. It may put and delete rows,
+   * and change the instance.
+   */
   each(row: Row<Value>, instance: Instance): void
-  /** The maximum number of rows per batch. With the default of 200, each call of `each` may put or delete five rows. */
+  /**
+   * The maximum number of rows per batch. With the default of 200, each call of `each` may put or
+   * delete five rows.
+   */
   readonly batch?: number
 }
 
@@ -16,8 +23,8 @@ export interface Migrations<Name extends string> {
 }
 
 /**
- * Declares the migrations of a class. An older instance runs those that it has missed, in order: `static migrations = migrations({ cents: {
- * … } })`.
+ * Declares the migrations of a class. An older instance runs those that it has missed, in order:
+ * `static migrations = migrations({ cents: { … } })`.
  */
 export function migrations<Name extends string>(
   _declared: Record<Name, Migration>

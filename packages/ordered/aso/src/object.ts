@@ -16,8 +16,8 @@
 //     }
 //   } satisfies ActiveObject<Greeting>
 //
-// `local` and `comet` are declared in the object's own file, because the type of `local` differs for each object, and because both exist
-// only in handlers.
+// `local` and `comet` are declared in the object's own file, because the type of `local` differs
+// for each object, and because both exist only in handlers.
 import type { Answer, Coordinates, Message, Neighbor, Tick } from './comet.ts'
 import type { Storable, Unstorable } from './storable.ts'
 
@@ -25,7 +25,8 @@ import type { Storable, Unstorable } from './storable.ts'
  * The type of a single object, with its state, its helper methods and its handlers.
  *
  * @typeParam Own the properties of the state, and functions that handlers call as `this.name()`
- * @typeParam Payload the payload of a get or a delete. Clients can send anything, so a type other than `unknown` is only an expectation
+ * @typeParam Payload the payload of a get or a delete. Clients can send anything, so a type other
+ *   than `unknown` is only an expectation
  * @typeParam Incoming the value of an update. The same applies to it
  */
 export type ActiveObject<Own extends object, Payload = unknown, Incoming = unknown> = Own &
@@ -39,24 +40,37 @@ export interface Caller<Payload = unknown> {
   readonly id: string
   /** IP address of the client, if it is known. */
   readonly address?: string
-  /** The public key of the user who signed the request, or `issuer#subject` of one who signed in with the JWT of an identity provider. */
+  /**
+   * The public key of the user who signed the request, or `issuer#subject` of one who signed in
+   * with the JWT of an identity provider.
+   */
   readonly user?: string
   /** The verified claims of that JWT, such as `sub` and `email`. */
   readonly claims?: { readonly [name: string]: unknown }
   /** The id of a signed put, delete or call. A retry has the same id. */
   readonly request?: string
   /**
-   * The network coordinates that the node reports; absent until it has measured a round trip. Access the property directly: it is not
-   * included when the caller is copied or returned in a reply.
+   * The network coordinates that the node reports; absent until it has measured a round trip.
+   * Access the property directly: it is not included when the caller is copied or returned in a
+   * reply.
    */
   readonly coordinates?: Coordinates
   /** The payload of the get or the delete. */
   readonly payload?: Payload
-  /** If a handler of another object sent the request: the key of that object, as the node with this id reports it. */
+  /**
+   * If a handler of another object sent the request: the key of that object, as the node with this
+   * id reports it.
+   */
   readonly object?: string
-  /** Set if the client is watching the object. `onGet` then fails with METHOD_WRITES if it changes anything. */
+  /**
+   * Set if the client is watching the object. `onGet` then fails with METHOD_WRITES if it changes
+   * anything.
+   */
   readonly watching?: true
-  /** A token that is set if the client waits for a deferred reply. You can pass it to `comet.reply` once. */
+  /**
+   * A token that is set if the client waits for a deferred reply. You can pass it to `comet.reply`
+   * once.
+   */
   readonly capability?: string
 }
 
@@ -68,7 +82,10 @@ export interface Sibling<Own extends object> {
   readonly version: string
   /** The time of the write in milliseconds since 1970, by the clock of the node that made it. */
   readonly writtenAt: number
-  /** On an open network: the version belongs to another object, which was created under this key in a partition. Anybody may have written it. */
+  /**
+   * On an open network: the version belongs to another object, which was created under this key in
+   * a partition. Anybody may have written it.
+   */
   readonly rival?: true
 }
 
@@ -76,46 +93,54 @@ export interface Sibling<Own extends object> {
 export type Local<Own extends object> = { [Name in keyof Own]?: Storable<Own[Name]> }
 
 interface Handlers<Own extends object, Payload, Incoming> {
-  /** Runs when the object is created under an unused key. Return `this` or nothing to store the object, or `null` to refuse. */
+  /**
+   * Runs when the object is created under an unused key. Return `this` or nothing to store the
+   * object, or `null` to refuse.
+   */
   onPut?(caller: Caller<never>): Awaitable<Stored<Own> | null>
   /**
-   * Runs when a client puts a value with `update`. Return `this` or nothing to store the changes, or `null` to
-   * refuse. Another object replaces the state, and must omit none of its properties. The handlers stay.
+   * Runs when a client puts a value with `update`. Return `this` or nothing to store the changes,
+   * or `null` to refuse. Another object replaces the state, and must omit none of its properties.
+   * The handlers stay.
    */
   onUpdate?(incoming: Incoming, caller: Caller<never>): Awaitable<Incoming | Stored<Own> | null>
   /**
-   * Runs when this code is deployed over other code. `this` is the old state, with the initial values of new
-   * properties, and `previous` a copy of the old state. A property stays until you delete it. Return `this` or
-   * nothing to store the state, or `null` to refuse.
+   * Runs when this code is deployed over other code. `this` is the old state, with the initial
+   * values of new properties, and `previous` a copy of the old state. A property stays until you
+   * delete it. Return `this` or nothing to store the state, or `null` to refuse.
    */
   onUpgrade?(previous: unknown, caller: Caller<never>): Awaitable<Stored<Own> | null>
   /** Runs on each get, and returns the reply. Without this handler, the reply is the state. */
   onGet?(caller: Caller<Payload>): unknown
   /**
-   * Runs when a timer of the object is due, and is retried if it fails. Code that never names `setTimer` has a
-   * timer named `tick`, every ten minutes.
+   * Runs when a timer of the object is due, and is retried if it fails. Code that never names
+   * `setTimer` has a timer named `tick`, every ten minutes.
    */
   onTimer?(timer: Tick): unknown
   /**
-   * Runs for a message from another ordered object, and returns its answer. Throw to refuse it. Without this handler, all messages are
-   * refused.
+   * Runs for a message from another ordered object, and returns its answer. Throw to refuse it.
+   * Without this handler, all messages are refused.
    */
   onMessage?(message: Message, caller: Caller<never>): unknown
   /** Runs once for each message and webhook that this object has sent, and receives the outcome. */
   onAnswer?(answer: Answer): unknown
   /**
-   * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies besides the homes: elements of
-   * `neighbors`, or their ids. It may change only `local`.
+   * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies
+   * besides the homes: elements of `neighbors`, or their ids. It may change only `local`.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing chooses nobody
   selectReplicas?(
     neighbors: readonly Neighbor[]
   ): Awaitable<readonly (string | Neighbor)[] | null | void>
-  /** Runs on a delete, and permits it only by returning `true`. Without it, only the creator may delete. */
+  /**
+   * Runs on a delete, and permits it only by returning `true`. Without it, only the creator may
+   * delete.
+   */
   onDelete?(caller: Caller<Payload>): Awaitable<boolean>
   /**
-   * Runs when concurrent versions meet, and returns the version that replaces them. It must be pure: it has no clock, no randomness, no
-   * node, and no `local`. It may set timers with `at`, and clear them.
+   * Runs when concurrent versions meet, and returns the version that replaces them. It must be
+   * pure: it has no clock, no randomness, no node, and no `local`. It may set timers with `at`, and
+   * clear them.
    */
   onMerge?(siblings: readonly Sibling<Own>[]): Awaitable<Stored<Own>>
 }
@@ -135,8 +160,9 @@ type Data<Own extends object> = {
 }
 
 /**
- * A type that no object satisfies if a part of the state cannot be stored, such as a RegExp; otherwise `unknown`, which changes nothing. The
- * check also covers optional properties. If the object has the property, the compiler reports the error there.
+ * A type that no object satisfies if a part of the state cannot be stored, such as a RegExp;
+ * otherwise `unknown`, which changes nothing. The check also covers optional properties. If the
+ * object has the property, the compiler reports the error there.
  */
 type Faults<Own extends object> =
   Storable<State<Own>> extends Unstorable<unknown>

@@ -1,28 +1,41 @@
-// What a class imports from 'halley-dht/object' to declare indexes and to query them, with the types that follow from its fields
-// (docs/build/indexes.md). A bundle gets the functions of guest/queries.js instead.
+// What a class imports from 'halley-dht/object' to declare indexes and to query them, with the
+// types that follow from its fields (docs/build/indexes.md). A bundle gets the functions of
+// guest/queries.js instead.
 
 export interface IndexDeclaration {
   /**
-   * The fields by which the entries are sorted. Use a dot for a nested field, as in `address.city`. One field may be an array or a Set, which
-   * gives an entry for each item.
+   * The fields by which the entries are sorted. Use a dot for a nested field, as in `address.city`.
+   * One field may be an array or a Set, which gives an entry for each item.
    */
   readonly key: readonly [string, ...string[]]
-  /** Restricts the index to instances in which this field is truthy, or in which all these fields have these values. */
+  /**
+   * Restricts the index to instances in which this field is truthy, or in which all these fields
+   * have these values.
+   */
   readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
   /** Additional fields that a query returns. */
   readonly with?: readonly string[]
-  /** A call fails with `UNIQUE_TAKEN` if it would give its instance a key that another has. Keys with a null are exempt. */
+  /**
+   * A call fails with `UNIQUE_TAKEN` if it would give its instance a key that another has. Keys
+   * with a null are exempt.
+   */
   readonly unique?: boolean
 }
 
-/** Declares the indexes of a class: `static indexes = indexes({ best: { key: ['score'] } })`. The bundler reads them from the source. */
+/**
+ * Declares the indexes of a class: `static indexes = indexes({ best: { key: ['score'] } })`. The
+ * bundler reads them from the source.
+ */
 export function indexes<const Declared extends Record<string, IndexDeclaration>>(
   declared: Declared
 ): Declared {
   return declared
 }
 
-/** Reads one page of an index. Call it from a query function of the class: `await query(Player, 'best', { reverse: true, limit: 10 })`. */
+/**
+ * Reads one page of an index. Call it from a query function of the class: `await query(Player,
+ * 'best', { reverse: true, limit: 10 })`.
+ */
 export async function query<Class extends IndexedClass, Name extends IndexName<Class>>(
   _class: Class,
   _index: Name,
@@ -47,7 +60,10 @@ interface IndexedClass {
   readonly indexes: Readonly<Record<string, IndexDeclaration>>
 }
 
-/** Reduces a class to its instance type and indexes. With the whole class in a result, the inferred type of a query function would refer to itself. */
+/**
+ * Reduces a class to its instance type and indexes. With the whole class in a result, the inferred
+ * type of a query function would refer to itself.
+ */
 type Essence<Class extends IndexedClass> = Class extends {
   prototype: infer State
   indexes: infer All extends Class['indexes']
@@ -58,9 +74,15 @@ type Essence<Class extends IndexedClass> = Class extends {
 type IndexName<Class extends IndexedClass> = keyof Class['indexes'] & string
 
 export interface Query<Class extends IndexedClass, Name extends IndexName<Class>> {
-  /** Values or lists of values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
+  /**
+   * Values or lists of values for the first fields of the key, and bounds for the next one:
+   * `{ seller: 'ann', endsAt: { gte: now } }`.
+   */
   readonly where?: Where<Class['prototype'], Class['indexes'][Name]['key']> | undefined
-  /** Conditions for any fields of `key` and `with`, which are applied before `limit`: `{ status: { not: 'closed' } }`. */
+  /**
+   * Conditions for any fields of `key` and `with`, which are applied before `limit`:
+   * `{ status: { not: 'closed' } }`.
+   */
   readonly filter?: Filter<Class['prototype'], Class['indexes'][Name]> | undefined
   /** If true, the results are in descending key order. */
   readonly reverse?: boolean | undefined
@@ -75,12 +97,18 @@ export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Cl
   readonly items: {
     /** The id of the instance. */
     readonly id: string
-    /** The fields of `key` and `with`. A list in the key is represented by the entry's item, and a missing field by null. */
+    /**
+     * The fields of `key` and `with`. A list in the key is represented by the entry's item, and a
+     * missing field by null.
+     */
     readonly fields: Fields<Class['prototype'], Class['indexes'][Name]>
   }[]
   /** The cursor for the next page. It is absent on the last page. */
   readonly next?: string
-  /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
+  /**
+   * The page is not full, because it has scanned as many entries as one query may. `next` continues
+   * the scan.
+   */
   readonly isPartial?: true
   /** This result may miss instances or their latest changes, because of a deploy. */
   readonly isProvisional?: true
@@ -98,7 +126,10 @@ type Carried<Index> = Index extends { readonly with: readonly (infer Path extend
   ? Path
   : never
 
-/** The type of `where`. A field of the key may have a value only if all fields before it have one, and no field may follow one with bounds. */
+/**
+ * The type of `where`. A field of the key may have a value only if all fields before it have one,
+ * and no field may follow one with bounds.
+ */
 type Where<State, Key> = Key extends readonly [
   infer First extends string,
   ...infer Rest extends string[]

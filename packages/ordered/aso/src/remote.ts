@@ -1,5 +1,5 @@
-// An instance of a class as its clients see it: an object whose methods are calls over the network. The library and the client share this
-// file, so it runs in browsers, too.
+// An instance of a class as its clients see it: an object whose methods are calls over the network.
+// The library and the client share this file, so it runs in browsers, too.
 
 /** The public methods of the class `T`. Each returns a promise, and can be watched. */
 export type Remote<T> = {
@@ -18,7 +18,10 @@ export type RemoteQueries<Class> = {
 /** A class whose query functions are not given. */
 export type AnyQueries = Record<string, (...args: unknown[]) => Promise<unknown>>
 
-/** The methods of a class, sent as messages (`comet.send`). Their results go to the sender's `onAnswer`. */
+/**
+ * The methods of a class, sent as messages (`comet.send`). Their results go to the sender's
+ * `onAnswer`.
+ */
 export type Receiver<T> = {
   readonly [Name in keyof Remote<T> & keyof T]: T[Name] extends (...args: infer Args) => unknown
     ? (...args: Args) => void
@@ -29,14 +32,17 @@ export type RemoteMethod<M> = M extends (...args: infer Args) => infer Result
   ? {
       (...args: Args): Promise<Received<Result>>
       /**
-       * Yields the result at once, and then each different one. Results in between may be skipped, but not the last. The method must not
-       * change the instance.
+       * Yields the result at once, and then each different one. Results in between may be skipped,
+       * but not the last. The method must not change the instance.
        */
       watch(...args: Args): AsyncGenerator<Watched<Received<Result>>, void, void>
     }
   : never
 
-/** One result of a watched method. That of a query function may be [provisional](../build/indexes.md#changing-an-indexed-field). */
+/**
+ * One result of a watched method. That of a query function may be
+ * [provisional](../build/indexes.md#changing-an-indexed-field).
+ */
 export type Watched<T> =
   | {
       /** What the method has returned. */
@@ -47,8 +53,8 @@ export type Watched<T> =
       readonly error?: undefined
     }
   /**
-   * The method threw, or the instance cannot be reached. The watch continues. `value` is the last result, unless the method has thrown after
-   * it read other instances.
+   * The method threw, or the instance cannot be reached. The watch continues. `value` is the last
+   * result, unless the method has thrown after it read other instances.
    */
   | {
       /** The last result, if it still applies. */
@@ -62,7 +68,10 @@ export type Watched<T> =
 /** A class whose type is not given. */
 export type AnyClass = Record<string, (...args: unknown[]) => unknown>
 
-/** A result as the client gets it: undefined becomes null. A method that returns nothing is still typed as `void`. */
+/**
+ * A result as the client gets it: undefined becomes null. A method that returns nothing is still
+ * typed as `void`.
+ */
 // biome-ignore lint/suspicious/noConfusingVoidType: it is what such a method declares
 type Received<Result> = [Awaited<Result>] extends [void] ? void : OrNull<Awaited<Result>>
 
@@ -86,7 +95,10 @@ export interface Transport {
   watch(method: string, args: readonly unknown[]): AsyncGenerator<Watched<unknown>, void, void>
 }
 
-/** Each lookup of a method returns a new function. Under this key the function names its client and method, so that React's hooks can recognise it. */
+/**
+ * Each lookup of a method returns a new function. Under this key the function names its client and
+ * method, so that React's hooks can recognise it.
+ */
 export const ORIGIN = Symbol.for('halley.origin')
 
 export interface Origin {

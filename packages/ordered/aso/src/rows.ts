@@ -1,8 +1,8 @@
 // The type of `comet.rows`: the sorted collection that an ordered object has beside `this`.
 
 /**
- * The rows of an ordered object, sorted by key. Changes are committed together with the event. Reading a row returns a copy, so call `put`
- * to save a change.
+ * The rows of an ordered object, sorted by key. Changes are committed together with the event.
+ * Reading a row returns a copy, so call `put` to save a change.
  */
 export interface Rows<T = unknown> {
   /** Returns a copy of the row's value, or undefined if the row does not exist. */
@@ -13,11 +13,14 @@ export interface Rows<T = unknown> {
   delete(key: string): void
   /** Returns one page of rows, in key order. */
   list(page?: RowPage): Row<T>[]
-  /** Counts rows. Counting all of an object's rows takes constant time, but counting a range or a view from `within` scans it. */
+  /**
+   * Counts rows. Counting all of an object's rows takes constant time, but counting a range or a
+   * view from `within` scans it.
+   */
   count(range?: RowRange): number
   /**
-   * Returns a view of the rows whose keys begin with a prefix. Keys in the view omit the prefix. You may call this at the top level of the
-   * module.
+   * Returns a view of the rows whose keys begin with a prefix. Keys in the view omit the prefix.
+   * You may call this at the top level of the module.
    */
   within<Part = T>(prefix: string): Rows<Part>
 }

@@ -1,5 +1,6 @@
-// Reads the file of an object, and returns its code as JavaScript, which is what nodes run. A file with imports, a class, a workflow, Intl or
-// crypto.subtle is bundled. Any other keeps its text, with spaces in place of types, because pins and signatures are hashes of that text.
+// Reads the file of an object, and returns its code as JavaScript, which is what nodes run. A file
+// with imports, a class, a workflow, Intl or crypto.subtle is bundled. Any other keeps its text,
+// with spaces in place of types, because pins and signatures are hashes of that text.
 
 import { stripTypeScriptTypes } from 'node:module'
 import { basename } from 'node:path'
@@ -11,13 +12,17 @@ import { isTypeScript, readSource } from './files.ts'
 export interface ReadOptions {
   /** The text of the main file, if it has been read already, as from a pipe. */
   readonly text?: string
-  /** Called with the absolute path of each imported file, except those of packages. It is also called if bundling then fails. */
+  /**
+   * Called with the absolute path of each imported file, except those of packages. It is also
+   * called if bundling then fails.
+   */
   readonly onImport?: (path: string) => void
 }
 
 /**
- * Reads a JavaScript or TypeScript file (`.ts` or `.mts`, in any letter case), and returns code that you can put or deploy. Imported files
- * and npm packages are bundled, and a class is compiled to an object.
+ * Reads a JavaScript or TypeScript file (`.ts` or `.mts`, in any letter case), and returns code
+ * that you can put or deploy. Imported files and npm packages are bundled, and a class is compiled
+ * to an object.
  * @throws SourceError
  */
 export async function readObject(file: string | URL, options: ReadOptions = {}): Promise<string> {
@@ -54,7 +59,8 @@ export function scriptOf(text: string, name: string): string {
   }
 }
 
-// Node has no properties for the position, but shows it at the beginning of the stack: `:2`, some lines of the source, and a line of `^^^`.
+// Node has no properties for the position, but shows it at the beginning of the stack: `:2`, some
+// lines of the source, and a line of `^^^`.
 function placeOf({ stack = '' }: Error): Place | undefined {
   const [, line] = /^:(\d+)\n/.exec(stack) ?? []
   const [, indent] = /^(\s*)\^+$/m.exec(stack) ?? []
@@ -63,7 +69,8 @@ function placeOf({ stack = '' }: Error): Place | undefined {
     : { line: Number(line), column: indent.length + 1 }
 }
 
-// Suppresses the warning that `stripTypeScriptTypes` is experimental. Node itself runs TypeScript with the same function.
+// Suppresses the warning that `stripTypeScriptTypes` is experimental. Node itself runs TypeScript
+// with the same function.
 function quietly<T>(act: () => T): T {
   const { emitWarning } = process
   process.emitWarning = () => {}

@@ -1,14 +1,17 @@
-// Types for the values that an object can store, answer and receive: those of JSON, big integers, byte arrays and dates, in plain objects,
-// arrays, maps and sets.
+// Types for the values that an object can store, answer and receive: those of JSON, big integers,
+// byte arrays and dates, in plain objects, arrays, maps and sets.
 //
-// Nodes check values at run time, too. With these types the compiler already finds the mistakes, and names the property:
+// Nodes check values at run time, too. With these types the compiler already finds the mistakes,
+// and names the property:
 //
 //   interface Todo { title: string; links: { home?: URL } }
-//   await node.put('todo', { value: todo })      // 'Todo' is not assignable to 'Unstorable<"links.home">'
+//   await node.put('todo', { value: todo })      // 'Todo' is not assignable to
+//                                                'Unstorable<"links.home">'
 
 /**
- * `T` if all of it can be stored; otherwise `Unstorable`, which no value satisfies. If a function of yours stores its argument, give the
- * parameter the type `Storable<T>`. Then the compiler also checks its callers.
+ * `T` if all of it can be stored; otherwise `Unstorable`, which no value satisfies. If a function
+ * of yours stores its argument, give the parameter the type `Storable<T>`. Then the compiler also
+ * checks its callers.
  */
 export type Storable<T> = [T] extends [Plain<T>] ? T : Unstorable<Places<T>>
 
@@ -20,8 +23,9 @@ export interface Unstorable<Place> {
 declare const storable: unique symbol
 
 /**
- * `T`, with `never` for each part that cannot be stored. `unknown` is accepted here, and checked at run time. Arrays are mapped as objects,
- * because the compiler evaluates the properties of objects only when it needs them. Otherwise recursive types would never end.
+ * `T`, with `never` for each part that cannot be stored. `unknown` is accepted here, and checked at
+ * run time. Arrays are mapped as objects, because the compiler evaluates the properties of objects
+ * only when it needs them. Otherwise recursive types would never end.
  */
 type Plain<T> = unknown extends T
   ? T

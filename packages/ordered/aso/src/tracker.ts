@@ -1,4 +1,5 @@
-// The type of an object that chooses the peers for each BitTorrent client (docs/more/tracker-objects.md).
+// The type of an object that chooses the peers for each BitTorrent client
+// (docs/more/tracker-objects.md).
 
 /**
  * An object that chooses the peers for each client of the BitTorrent gateways.
@@ -7,7 +8,10 @@
 export type TrackerObject<Own extends object = object> = Own & {
   /** Makes `onGet` run for each client. */
   readonly perClient: true
-  /** Also measures `rttMs` for clients of the HTTP tracker, with a TCP handshake at the port that they announce. Default: false. */
+  /**
+   * Also measures `rttMs` for clients of the HTTP tracker, with a TCP handshake at the port that
+   * they announce. Default: false.
+   */
   readonly probe?: boolean
   /** Returns the peers to offer, best first. */
   onGet(caller: {
@@ -17,7 +21,8 @@ export type TrackerObject<Own extends object = object> = Own & {
 } & ThisType<Own>
 
 /**
- * A `TrackerObject` that may also ask for a sample of the peers, set the interval, and refuse a client.
+ * A `TrackerObject` that may also ask for a sample of the peers, set the interval, and refuse a
+ * client.
  * @typeParam Own its state, of which each gateway has a copy for each swarm, and its helpers
  */
 export type TrackerPolicy<Own extends object = object> = Own &
@@ -26,7 +31,9 @@ export type TrackerPolicy<Own extends object = object> = Own &
     readonly perClient:
       | true
       | {
-          /** The most peers of each IP version that `onGet` gets, from 0 to 1,000. Default: 1,000. */
+          /**
+           * The most peers of each IP version that `onGet` gets, from 0 to 1,000. Default: 1,000.
+           */
           readonly sample?: number
           /** Needless: a refusal always keeps a client out of the swarm. */
           readonly strict?: true
@@ -40,7 +47,10 @@ export type TrackerPolicy<Own extends object = object> = Own &
     }): TrackerAnswer
   } & ThisType<Own>
 
-/** The peers to offer, best first, or the reason to refuse the client. `interval` is the seconds until the client should return. */
+/**
+ * The peers to offer, best first, or the reason to refuse the client. `interval` is the seconds
+ * until the client should return.
+ */
 export type TrackerAnswer =
   | ReturnType<TrackerObject['onGet']>
   | {
@@ -63,8 +73,8 @@ export interface TrackerRequest {
   /** The client that asks. */
   readonly client: TrackerClient
   /**
-   * Up to 1,000 other peers of each IP version, or the declared sample, in random order. Those of the client's
-   * version come first, unless it asks by HTTP over IPv6.
+   * Up to 1,000 other peers of each IP version, or the declared sample, in random order. Those of
+   * the client's version come first, unless it asks by HTTP over IPv6.
    */
   readonly peers: TrackerPeer[]
 }
@@ -87,6 +97,9 @@ export interface TrackerPeer {
   readonly seed: boolean
   /** Its round-trip time to this gateway in milliseconds, if that is known. */
   readonly rttMs?: number
-  /** How many leading bits its address shares with the client's: 24 or more in the same /24, and 0 if its IP version is another. */
+  /**
+   * How many leading bits its address shares with the client's: 24 or more in the same /24, and 0
+   * if its IP version is another.
+   */
   readonly sharedBits: number
 }

@@ -6,7 +6,9 @@ import { it } from 'node:test'
 import { runInNewContext } from 'node:vm'
 import { bundled, run, succeeded } from './support.ts'
 
-/** The path of each global, static member and method. A new context has only those of the language. */
+/**
+ * The path of each global, static member and method. A new context has only those of the language.
+ */
 function builtInsOfNode(): string[][] {
   const pathsBelow = (object: object, path: string[]): string[][] =>
     Object.entries(Object.getOwnPropertyDescriptors(object)).flatMap(([name, { value }]) => {

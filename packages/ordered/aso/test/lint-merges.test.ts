@@ -1,4 +1,5 @@
-// The warnings about an onMerge, in single objects and in classes. The sandbox confirms each of them, and the absence of each.
+// The warnings about an onMerge, in single objects and in classes. The sandbox confirms each of
+// them, and the absence of each.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { warningsOf } from '../src/lint.ts'

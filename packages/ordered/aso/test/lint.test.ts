@@ -1,4 +1,5 @@
-// Each mistake gets a warning at its line. Similar but correct code gets none, and neither does any example.
+// Each mistake gets a warning at its line. Similar but correct code gets none, and neither does any
+// example.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'

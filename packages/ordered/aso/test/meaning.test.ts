@@ -1,4 +1,5 @@
-// A program sees no difference between its source and its bundle: its settings, its names, and the builds of its packages.
+// A program sees no difference between its source and its bundle: its settings, its names, and the
+// builds of its packages.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'

@@ -1,4 +1,5 @@
-// Queries are typed from the class. The compiler checks this file: each `@ts-expect-error` fails the build if its line compiles.
+// Queries are typed from the class. The compiler checks this file: each `@ts-expect-error` fails
+// the build if its line compiles.
 import { count, indexes, query } from '../src/index.ts'
 import type { RemoteQueries } from '../src/remote.ts'
 

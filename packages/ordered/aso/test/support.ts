@@ -9,7 +9,10 @@ import { readObject } from '../src/index.ts'
 
 type Files = Readonly<Record<string, string>>
 
-/** All files of a process share it, so none of them closes it. Without workers, it keeps nothing open. */
+/**
+ * All files of a process share it, so none of them closes it. Without workers, it keeps nothing
+ * open.
+ */
 const sandbox = await createSandbox({ workers: 0 })
 
 /** The path of the first file. */

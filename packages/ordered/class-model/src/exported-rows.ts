@@ -1,6 +1,7 @@
-// Converts between an object's attachments (the keyed values stored beside its state) and the rows of an export.
-// An export has the connections of the object's room first, and then its rows. The state of a room lists who has joined, so a restored room needs the
-// connections too, or `onLeave` would never run for them.
+// Converts between an object's attachments (the keyed values stored beside its state) and the rows
+// of an export. An export has the connections of the object's room first, and then its rows. The
+// state of a room lists who has joined, so a restored room needs the connections too, or `onLeave`
+// would never run for them.
 import {
   type Attachment,
   type Attachments,

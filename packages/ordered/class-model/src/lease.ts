@@ -1,32 +1,49 @@
-// The lease on a node's copy of the catalog of classes. Once `deploy` returns, every node uses the new revision, although calls only read
-// their node's copy. This core decides; ordered/classes/src/classes/catalog-lease.ts and the simulator carry out its effects.
+// The lease on a node's copy of the catalog of classes. Once `deploy` returns, every node uses the
+// new revision, although calls only read their node's copy. This core decides;
+// ordered/classes/src/classes/catalog-lease.ts and the simulator carry out its effects.
 //
-// 1. A node uses its copy for LEASE_MS after it last began to check it. While it serves calls, it renews this lease in the background.
-//    A call waits only if the lease has run out, as after a restart, a pause or a partition, or if a peer has announced a later revision.
-// 2. A deploy returns when all nodes have announced its revision, or else when every earlier lease has run out.
+// 1. A node uses its copy for LEASE_MS after it last began to check it. While it serves calls, it
+//    renews this lease in the background. A call waits only if the lease has run out, as after a
+//    restart, a pause or a partition, or if a peer has announced a later revision.
+// 2. A deploy returns when all nodes have announced its revision, or else when every earlier lease
+//    has run out.
 //
 // If the catalog cannot be read, a call fails, with two exceptions:
 //
-// - An always-writable class has to work without a majority, so its calls use the copy after a short wait, the grace.
-// - One lost Raft group must not stop the instances in all others. A node that reaches most nodes and most groups would have heard of a
-//   deploy from them, so it uses its copy too. A paused node hears nothing, so a pause as long as the lease ends this exception.
+// - An always-writable class has to work without a majority, so its calls use the copy after a
+//   short wait, the grace.
+// - One lost Raft group must not stop the instances in all others. A node that reaches most nodes
+//   and most groups would have heard of a deploy from them, so it uses its copy too. A paused node
+//   hears nothing, so a pause as long as the lease ends this exception.
 import { type Failure, LruMap, type Millis, type NodeId } from '@halley/model'
 
-/** The longest that a node which is down delays a deploy. Calls wait for the catalog's group if it takes longer to elect a leader. */
+/**
+ * The longest that a node which is down delays a deploy. Calls wait for the catalog's group if it
+ * takes longer to elect a leader.
+ */
 const LEASE_MS = 3_000
 /** Clocks run at slightly different rates. */
 const DRIFT_MS = 100
 const RENEW_MS = 1_000
-/** A node that has had no call for this long stops renewing, so that the catalog's group can quiesce. */
+/**
+ * A node that has had no call for this long stops renewing, so that the catalog's group can
+ * quiesce.
+ */
 const IDLE_MS = 30_000
 /** How long the calls of always-writable classes wait for a check. */
 const GRACE_MS = 1_000
-/** The most checks in a row for waiting calls. A check that takes longer than the lease proves nothing, so it is repeated. */
+/**
+ * The most checks in a row for waiting calls. A check that takes longer than the lease proves
+ * nothing, so it is repeated.
+ */
 const CHECKS = 3
 /** A Kademlia bucket holds this many peers. A node that knows as many may not know all nodes. */
 const BUCKET = 20
 
-/** Both clocks, because the monotonic one stops while a machine is suspended, and the wall clock can be set back. */
+/**
+ * Both clocks, because the monotonic one stops while a machine is suspended, and the wall clock can
+ * be set back.
+ */
 export interface LeaseTime {
   readonly steady: Millis
   readonly wall: Millis
@@ -43,7 +60,9 @@ type Timer =
   | { readonly of: 'deploy'; readonly deploy: Spreading }
 
 export type LeaseEffect =
-  /** Bring the copy up to date. Report a success to `renewed`, and then either outcome to `checked`. */
+  /**
+   * Bring the copy up to date. Report a success to `renewed`, and then either outcome to `checked`.
+   */
   | { readonly type: 'check'; readonly isForCalls: boolean }
   /** Pass the timer to `fired` after this time. */
   | { readonly type: 'timer'; readonly ms: Millis; readonly timer: Timer }
@@ -77,7 +96,10 @@ export class Lease {
   #isRenewing = false
   /** A peer's claim of a later revision. It stands until a check that began after it has ended. */
   #claim: { readonly revision: number; readonly at: Millis } | undefined
-  /** Set while the second exception in the header applies: the last check failed, but most of the cluster is reachable. `pulse` extends `end`. */
+  /**
+   * Set while the second exception in the header applies: the last check failed, but most of the
+   * cluster is reachable. `pulse` extends `end`.
+   */
   #loss: { readonly pulse: Timer; readonly end: LeaseTime } | undefined
   /** How many checks in a row have begun for the calls that wait. 0 if none is in flight. */
   #checks = 0
@@ -92,7 +114,10 @@ export class Lease {
     this.#init = init
   }
 
-  /** A call needs the copy. Returns whether the call must wait for a `release`. It never overtakes waiting calls of its kind. */
+  /**
+   * A call needs the copy. Returns whether the call must wait for a `release`. It never overtakes
+   * waiting calls of its kind.
+   */
   called(isOrdered: boolean, now: LeaseTime): boolean {
     this.#usedAt = now.steady
     if (!this.#isRenewing) this.#beginRenewing(now)
@@ -113,7 +138,10 @@ export class Lease {
     this.#endExceptions()
   }
 
-  /** A `check` has ended. A failed background check fails no call: calls check for themselves once the lease has run out. */
+  /**
+   * A `check` has ended. A failed background check fails no call: calls check for themselves once
+   * the lease has run out.
+   */
   checked(isForCalls: boolean, failed: FailedCheck | undefined, now: LeaseTime): void {
     if (failed?.reachesMost) this.#extendLoss(now)
     else if (failed !== undefined) this.#loss = undefined
@@ -121,7 +149,8 @@ export class Lease {
     else if (this.#mayDoWithout(now) || this.#isCurrent(now)) this.#release(undefined, now)
     else if (failed !== undefined) this.#release(failed.failure, now)
     else if (this.#checks < CHECKS) this.#checkForCalls()
-    // An untrusted peer could keep announcing later revisions, so after the last check a valid lease is enough.
+    // An untrusted peer could keep announcing later revisions, so after the last check a valid
+    // lease is enough.
     else this.#release(isBefore(now, this.#end) ? undefined : TOO_SLOW, now)
   }
 
@@ -134,7 +163,10 @@ export class Lease {
     this.#isGraceOver = false
   }
 
-  /** This node has stored a deploy. Returns what a later `spread` will name, or undefined if the deploy may return at once. */
+  /**
+   * This node has stored a deploy. Returns what a later `spread` will name, or undefined if the
+   * deploy may return at once.
+   */
   deployed(): Spreading | undefined {
     const deploy = { revision: this.#init.revision(), peers: [...this.#init.others().keys()] }
     if (this.#isEverywhere(deploy)) return undefined
@@ -147,7 +179,8 @@ export class Lease {
     if (timer.of === 'deploy') this.#spread(timer.deploy)
     else if (timer.of === 'renewal') this.#renew(now)
     else if (timer === this.#loss?.pulse && isBefore(now, this.#loss.end)) this.#extendLoss(now)
-    // If the copy is known to be outdated and a majority is within reach, the grace lasts until the check has ended.
+    // If the copy is known to be outdated and a majority is within reach, the grace lasts until the
+    // check has ended.
     else if (timer === this.#grace && !(this.#isBehind && this.reachesMostNodes()))
       this.#endGrace(now)
   }

@@ -1,5 +1,5 @@
-// The `_headers` file of a page, in the format of Netlify and Cloudflare Pages (docs/build/pages.md#headers). The deploy, the gateway and
-// `halley dev` all read it here.
+// The `_headers` file of a page, in the format of Netlify and Cloudflare Pages
+// (docs/build/pages.md#headers). The deploy, the gateway and `halley dev` all read it here.
 //
 //   /assets/*                                  a path begins a rule
 //     Cache-Control: max-age=31536000          sets a header
@@ -11,7 +11,9 @@ export const HEADERS_FILE = '_headers'
 const MOST_RULES = 1_000
 const LINE_LENGTH = 8_192
 
-/** These headers describe the connection or the bytes of one answer, which only the server knows. */
+/**
+ * These headers describe the connection or the bytes of one answer, which only the server knows.
+ */
 const RESERVED =
   /^(?:accept-ranges|connection|content-(?:encoding|length|range)|date|etag|keep-alive|location|trailer|transfer-encoding|upgrade)$/
 
@@ -38,7 +40,8 @@ export class HeaderRules {
     for (const [at, untrimmed] of text.split(/\r\n?|\n/).entries()) {
       const line = untrimmed.trim()
       if (line === '' || line.startsWith('#')) continue
-      // An unindented line that is no header counts as a mistyped path, so that the headers below it do not join the rule above.
+      // An unindented line that is no header counts as a mistyped path, so that the headers below
+      // it do not join the rule above.
       const isPath =
         /^(?:\/|https?:\/\/)/i.test(line) || (line === untrimmed.trimEnd() && !/^!|:/.test(line))
       const parsed = isPath ? parsePath(line) : parseHeader(line)
@@ -61,7 +64,8 @@ export class HeaderRules {
   }
 
   /**
-   * The headers of all rules that match, by their names in lower case. The values of a repeated header are joined with commas.
+   * The headers of all rules that match, by their names in lower case. The values of a repeated
+   * header are joined with commas.
    * @param paths under which the file is known, decoded and without their first slash
    * @param base of the page, such as `game/`. A rule may name a path with it or without it
    * @param host the request's Host header
@@ -119,7 +123,8 @@ function parseHeader(line: string): Rule['headers'][number] | string {
     return 'a header is written on one line, such as "X-Frame-Options: DENY"'
   const name = written.toLowerCase()
   if (RESERVED.test(name)) return `only the node sets ${written}`
-  // Netlify reads Basic-Auth as the page's password. Sent as a header, it would reveal that password to every visitor.
+  // Netlify reads Basic-Auth as the page's password. Sent as a header, it would reveal that
+  // password to every visitor.
   if (name === 'basic-auth') return 'a page cannot have a password, and is public'
   if (/[^\t -~]/.test(value ?? ''))
     return `the value of ${written} has a character that is not printable ASCII`

@@ -1,5 +1,6 @@
-// The web page of an application, as the nodes store it (docs/build/pages.md): a list of files, each cut into pieces that are named by their
-// SHA-256. Equal pieces are stored once, so a deploy uploads only what has changed.
+// The web page of an application, as the nodes store it (docs/build/pages.md): a list of files,
+// each cut into pieces that are named by their SHA-256. Equal pieces are stored once, so a deploy
+// uploads only what has changed.
 import { isPlainObject, ModelError } from '@halley/model'
 
 const MiB = 1024 * 1024
@@ -25,7 +26,10 @@ export interface PageFile {
   readonly pieces: readonly string[]
 }
 
-/** The file that holds a page's `PageSettings` as JSON. It is stored like any other file of the page. */
+/**
+ * The file that holds a page's `PageSettings` as JSON. It is stored like any other file of the
+ * page.
+ */
 export const PAGE_SETTINGS_FILE = '.halley/page.json'
 
 export interface PageSettings {
@@ -33,7 +37,10 @@ export interface PageSettings {
   readonly base: string
   /** The valid lines of its `_headers` file. */
   readonly headers: readonly string[]
-  /** The paths of the files whose names, according to their bundler, have the hash of their contents. */
+  /**
+   * The paths of the files whose names, according to their bundler, have the hash of their
+   * contents.
+   */
   readonly hashed: readonly string[]
 }
 
@@ -54,7 +61,10 @@ export function isPieceHash(text: unknown): text is string {
   return typeof text === 'string' && /^[0-9a-f]{64}$/.test(text)
 }
 
-/** Needs only the sizes, so a page is refused before it is read. @throws ModelError VALUE_TOO_LARGE */
+/**
+ * Needs only the sizes, so a page is refused before it is read.
+ * @throws ModelError VALUE_TOO_LARGE
+ */
 export function checkPageSize(files: readonly Pick<PageFile, 'path' | 'bytes'>[]): void {
   const check = (used: number, allowed: number, what: string): void => {
     if (used > allowed) throw new ModelError('VALUE_TOO_LARGE', what, { used, allowed })
@@ -83,7 +93,10 @@ export function checkPageSize(files: readonly Pick<PageFile, 'path' | 'bytes'>[]
   )
 }
 
-/** The files in the order of their paths, so that equal pages have equal lists. @throws ModelError REQUEST_INVALID, VALUE_TOO_LARGE */
+/**
+ * The files in the order of their paths, so that equal pages have equal lists.
+ * @throws ModelError REQUEST_INVALID, VALUE_TOO_LARGE
+ */
 export function parsePageFiles(list: unknown): PageFile[] {
   if (!Array.isArray(list) || !list.every(isFile))
     throw invalid(

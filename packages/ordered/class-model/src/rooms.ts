@@ -1,6 +1,7 @@
-// The connections and broadcasts of a room (docs/build/rooms.md), as the handlers of its instance read and write them.
-// Connections are attachments (keyed values stored beside the object's state), so they commit together with the changes of `onJoin` and `onLeave`.
-// Broadcasts are part of an event's outcome, and are never stored.
+// The connections and broadcasts of a room (docs/build/rooms.md), as the handlers of its instance
+// read and write them. Connections are attachments (keyed values stored beside the object's state),
+// so they commit together with the changes of `onJoin` and `onLeave`. Broadcasts are part of an
+// event's outcome, and are never stored.
 import {
   type Attachments,
   type Broadcast,
@@ -25,19 +26,27 @@ export const ROOM_LIMITS = {
   connections: 20_000,
   /** Encoded bytes of a connection's presence, and of what `onJoin` returns. */
   presenceBytes: 4_096,
-  /** The size of an event, with its name and its audience. The sandbox limits it as it does a row. */
+  /**
+   * The size of an event, with its name and its audience. The sandbox limits it as it does a row.
+   */
   eventBytes: 65_536,
   nameBytes: 256,
   /** The size of the message that `disconnect` gives the client. */
   messageBytes: 1_024,
-  /** The longest grace period, and the most connections of a room that has one, because a join there reads them all. */
+  /**
+   * The longest grace period, and the most connections of a room that has one, because a join there
+   * reads them all.
+   */
   graceMs: 600_000,
   connectionsWithGrace: 1_000,
   /** What one handler may read of the connections. */
   readBytes: 8 * 1024 * 1024
 } as const
 
-/** The `gateway` of a connection without a client: the client is away, or the connection was imported or is unreadable. */
+/**
+ * The `gateway` of a connection without a client: the client is away, or the connection was
+ * imported or is unreadable.
+ */
 export const NO_GATEWAY = '-'
 
 export const LEAVE_REASONS = ['left', 'lost', 'expired', 'disconnected', 'deleted'] as const
@@ -47,8 +56,9 @@ export type LeaveReason = (typeof LEAVE_REASONS)[number]
 export const CONNECTION_ID_CHARACTERS = 16
 
 /**
- * The ids of all connections that one client opens in turn begin with the same characters, its session. A room has at most one connection
- * of a session, so a client that joins again replaces its earlier connection.
+ * The ids of all connections that one client opens in turn begin with the same characters, its
+ * session. A room has at most one connection of a session, so a client that joins again replaces
+ * its earlier connection.
  */
 export const SESSION_CHARACTERS = 11
 
@@ -67,11 +77,17 @@ export interface StoredConnection {
   readonly isListed: boolean
   /** The message for the client that was passed to `disconnect`. */
   readonly message: string | undefined
-  /** Set while the client is away: the length of the grace period, after which the connection leaves the room. */
+  /**
+   * Set while the client is away: the length of the grace period, after which the connection leaves
+   * the room.
+   */
   readonly graceMs: number | undefined
 }
 
-/** Parses a stored connection. Code in the sandbox has written it, so each field is checked. @throws ModelError */
+/**
+ * Parses a stored connection. Code in the sandbox has written it, so each field is checked.
+ * @throws ModelError
+ */
 export function storedConnection(value: Value): StoredConnection {
   const { gateway, user, address, info, joinedAt, isListed, message, graceMs } = fieldsOf(value)
   return {
@@ -103,8 +119,8 @@ export function isConnectionName(name: string): boolean {
 export type Read<T> = { readonly value: T } | Failure
 
 /**
- * The room as one run of a handler sees it, in the form of rows. A key is the letter of a table and the id of a connection. A put under any
- * other key is a broadcast.
+ * The room as one run of a handler sees it, in the form of rows. A key is the letter of a table and
+ * the id of a connection. A put under any other key is a broadcast.
  */
 export class RoomTransaction {
   /** Undefined unless the run has broadcast, or has changed a connection. */
@@ -166,7 +182,10 @@ export class RoomTransaction {
   }
 }
 
-/** The size limit of a stored connection, which is that of a row. A user's claims take at most half of it. */
+/**
+ * The size limit of a stored connection, which is that of a row. A user's claims take at most half
+ * of it.
+ */
 const STORED_BYTES = 65_536
 
 /** @throws ModelError */

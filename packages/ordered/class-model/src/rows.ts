@@ -1,6 +1,8 @@
-// Rows: the sorted collection that handlers of an ordered object have beside `this` (docs/build/rows.md). They are one table of the object's
-// attachments, the keyed values that are stored beside its state.
-// The sandbox limits what a handler writes (ROW_LIMITS); this file limits what it reads, and what an object holds.
+// Rows: the sorted collection that handlers of an ordered object have beside `this`
+// (docs/build/rows.md). They are one table of the object's attachments, the keyed values that are
+// stored beside its state.
+// The sandbox limits what a handler writes (ROW_LIMITS); this file limits what it reads, and what
+// an object holds.
 import {
   type Attachment,
   type AttachmentChange,
@@ -66,7 +68,9 @@ export function rowsFull(used: number): Failure | undefined {
   return { code: 'ROWS_FULL', message, details: { used, allowed: OBJECT_ROWS_BYTES } }
 }
 
-/** The rows as one run of a handler sees them: with its own changes, which are stored nowhere else. */
+/**
+ * The rows as one run of a handler sees them: with its own changes, which are stored nowhere else.
+ */
 export class RowTransaction {
   readonly #base: Attachments
   readonly #changed: ChangedAttachments
@@ -95,7 +99,10 @@ export class RowTransaction {
     return this.#room?.broadcasts
   }
 
-  /** The changed rows and connections, or undefined if there are none. Deleting a row that does not exist is no change. */
+  /**
+   * The changed rows and connections, or undefined if there are none. Deleting a row that does not
+   * exist is no change.
+   */
   get changes(): AttachmentChange[] | undefined {
     const { changes } = this.#changed
     const hasEffect = changes.some(

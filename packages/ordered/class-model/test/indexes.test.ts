@@ -1,4 +1,5 @@
-// The entries of indexes: their keys sort like their values, and fields are found in a state as decoding would find them.
+// The entries of indexes: their keys sort like their values, and fields are found in a state as
+// decoding would find them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, FieldReader, type Value } from '@halley/model'

@@ -1,4 +1,5 @@
-// A list asks the runs with a failed cleanup whether that failure is their own. These tests cover long pages, and runs that do not answer.
+// A list asks the runs with a failed cleanup whether that failure is their own. These tests cover
+// long pages, and runs that do not answer.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError } from '@halley/local-client'

@@ -1,4 +1,5 @@
-// An outdated instance that cannot be upgraded now holds up no other. The node's disk, clock and client are a few lines here.
+// An outdated instance that cannot be upgraded now holds up no other. The node's disk, clock and
+// client are a few lines here.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'

@@ -1,5 +1,6 @@
 // Computes the metrics of the Raft groups at this node: storage, missing members, late timers.
-// It only reads, so it wakes no quiescent (idle) group. It reads the state on the disk, which is up to a heartbeat old.
+// It only reads, so it wakes no quiescent (idle) group. It reads the state on the disk, which is up
+// to a heartbeat old.
 import { type Millis, under } from '@halley/model'
 import { keyNumber } from './disk/journal.ts'
 import type { Group } from './groups/group.ts'
@@ -18,7 +19,10 @@ export interface Condition {
   readonly ownersFull: number
   /** The groups that this node leads which have fewer than N current members. */
   readonly short: number
-  /** For how long the earliest timer or end of a lifetime has been due, in the groups that this node leads. */
+  /**
+   * For how long the earliest timer or end of a lifetime has been due, in the groups that this node
+   * leads.
+   */
   readonly lateMs: Millis
 }
 
@@ -82,7 +86,10 @@ function readingOf(group: Group): Reading {
   return reading
 }
 
-/** How many voters are up to date. In a quiescent group all count although they are silent, because it quiesces only while all are current. */
+/**
+ * How many voters are up to date. In a quiescent group all count although they are silent, because
+ * it quiesces only while all are current.
+ */
 function currentMembers({ raft, reconfiguration }: Group): number {
   const { voters } = raft.log.configuration.members
   return voters.filter(

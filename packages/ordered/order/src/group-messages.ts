@@ -1,5 +1,5 @@
-// The messages that nodes exchange about Raft groups. Each concerns one group. Those for the same node travel together in one packet
-// (wire/group-messages.ts).
+// The messages that nodes exchange about Raft groups. Each concerns one group. Those for the same
+// node travel together in one packet (wire/group-messages.ts).
 import { type NodeId, REPLICAS } from '@halley/model'
 import { PLEDGE } from './disk/layout.ts'
 import { ALLOWANCES } from './groups/allowances.ts'
@@ -24,7 +24,10 @@ import {
 } from './wire/codec.ts'
 import { QUERY } from './wire/queries.ts'
 
-/** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the member. */
+/**
+ * `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer
+ * has the member.
+ */
 const MEMBER_STATE = oneOf(['current', 'behind', 'silent', 'lost'])
 
 export type MemberState = TypeOf<typeof MEMBER_STATE>
@@ -32,7 +35,9 @@ export type MemberState = TypeOf<typeof MEMBER_STATE>
 const LEADER_STATUS = struct({
   /** Whether the leader takes requests. */
   isServing: BOOLEAN,
-  /** False just after the group was quiescent, because the states may date from before that time. */
+  /**
+   * False just after the group was quiescent, because the states may date from before that time.
+   */
   isFresh: BOOLEAN,
   /** The state of each voter, in the order of `allVoters`. */
   states: list(MEMBER_STATE, 2 * REPLICAS),
@@ -56,28 +61,42 @@ export type GroupStatus = TypeOf<typeof GROUP_STATUS>
 
 const MEMBER_IN_TERM = struct({ member: MEMBER_ID, term: COUNTER })
 
-/** The fields of each type of message. The position of a type is its tag, so a new one goes last. */
+/**
+ * The fields of each type of message. The position of a type is its tag, so a new one goes last.
+ */
 export const GROUP_MESSAGES = {
   raft: struct({ from: MEMBER_ID, to: MEMBER_ID, rpc: RAFT_MESSAGE }),
   /** Answers a Raft message for a member that the node does not have. */
   vacant: struct({ member: MEMBER_ID }),
-  /** A leader wants the node to become a member. Answered by `joined`, once the node has stored its member id. */
+  /**
+   * A leader wants the node to become a member. Answered by `joined`, once the node has stored its
+   * member id.
+   */
   invite: struct({ term: COUNTER }),
   joined: struct({ member: MEMBER_ID }),
   /** A leader says that the member is not needed. */
   dismiss: MEMBER_IN_TERM,
   /**
-   * Who leads the group? Answered by `found`. `creates`: a client waits, so the groups should be created if there are none. `stray`:
-   * the sender has a member that hears from no leader.
+   * Who leads the group? Answered by `found`. `creates`: a client waits, so the groups should be
+   * created if there are none. `stray`: the sender has a member that hears from no leader.
    */
   find: struct({ creates: BOOLEAN, stray: optional(MEMBER_IN_TERM) }),
   found: struct({ status: optional(GROUP_STATUS) }),
-  /** A question to the leader, and its answer (questions.ts). A follower passes both on, for an origin that cannot reach the leader itself. */
+  /**
+   * A question to the leader, and its answer (questions.ts). A follower passes both on, for an
+   * origin that cannot reach the leader itself.
+   */
   ask: struct({ origin: NODE, id: whole(), query: QUERY }),
   answer: struct({ origin: NODE, id: whole(), result: union('kind', RESULTS) }),
-  /** An operator has the node begin the message's epoch from the data that it has, as the only member. */
+  /**
+   * An operator has the node begin the message's epoch from the data that it has, as the only
+   * member.
+   */
   recover: struct({}),
-  /** `claim`, `pledge` and `release` decide who creates the groups (groups/creation.ts). A pledge carries its sender's electorate. */
+  /**
+   * `claim`, `pledge` and `release` decide who creates the groups (groups/creation.ts). A pledge
+   * carries its sender's electorate.
+   */
   claim: struct({ round: whole() }),
   pledge: struct({
     ...PLEDGE.fields,
@@ -85,10 +104,16 @@ export const GROUP_MESSAGES = {
     mayHaveForgotten: BOOLEAN
   }),
   release: struct({ round: whole() }),
-  /** One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups whose checks have failed. */
+  /**
+   * One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups
+   * whose checks have failed.
+   */
   confirm: struct({ round: whole(), checks: TERM_CHECKS }),
   confirmed: struct({ round: whole(), denied: GROUPS }),
-  /** The sender's resource limits, so that a leader can hand over to a member that allows more (groups/allowances.ts). */
+  /**
+   * The sender's resource limits, so that a leader can hand over to a member that allows more
+   * (groups/allowances.ts).
+   */
   allows: struct({ allowances: ALLOWANCES }),
   /** The sender is about to stop, and the leader can do without it (groups/stopping.ts). */
   stopping: struct({}),
@@ -97,7 +122,10 @@ export const GROUP_MESSAGES = {
 
 export type GroupMessageBody = CaseOf<'type', typeof GROUP_MESSAGES>
 
-/** @property epoch counts the forced recoveries of the group. A later epoch ends all members of earlier ones. */
+/**
+ * @property epoch counts the forced recoveries of the group. A later epoch ends all members of
+ *   earlier ones.
+ */
 export type GroupMessage = GroupMessageBody & { readonly group: number; readonly epoch: number }
 
 export type GroupMessageOf<Type extends GroupMessage['type']> = GroupMessage & {

@@ -1,4 +1,5 @@
-// The settings of ordered objects, their defaults, and the counters that the Raft core reports as metrics.
+// The settings of ordered objects, their defaults, and the counters that the Raft core reports as
+// metrics.
 import {
   type Counts,
   type DestinationUrls,
@@ -10,15 +11,30 @@ import type { RaftTimes } from './raft/leader.ts'
 import type { LogLimits } from './raft/log.ts'
 
 export interface OrderTuning extends RaftTimes, LogLimits {
-  /** Raft groups for ordered objects, at most 1,024. The number is fixed when the cluster's first ordered object or class is created. */
+  /**
+   * Raft groups for ordered objects, at most 1,024. The number is fixed when the cluster's first
+   * ordered object or class is created.
+   */
   readonly orderedGroups: number
-  /** Milliseconds after which a silent member of a group is replaced, if there is a node to take its place. */
+  /**
+   * Milliseconds after which a silent member of a group is replaced, if there is a node to take its
+   * place.
+   */
   readonly replaceAfterMs: number
-  /** Replaces `replaceAfterMs` in a ring, whose members are expected back unless an operator removes them. */
+  /**
+   * Replaces `replaceAfterMs` in a ring, whose members are expected back unless an operator removes
+   * them.
+   */
   readonly ringReplaceAfterMs: number
-  /** Milliseconds for which the receipt of an ordered request is kept at least. Older retries are refused. */
+  /**
+   * Milliseconds for which the receipt of an ordered request is kept at least. Older retries are
+   * refused.
+   */
   readonly receiptMs: number
-  /** Milliseconds in which the destination of a webhook has to answer, unless it has a `timeout` of its own. */
+  /**
+   * Milliseconds in which the destination of a webhook has to answer, unless it has a `timeout` of
+   * its own.
+   */
   readonly webhookTimeoutMs: number
 }
 

@@ -1,23 +1,28 @@
-// The core of ordered objects (docs/build/ordered.md). This file only connects the parts below, and dispatches messages to them.
-// A key's hash chooses one of a fixed number of groups. Each group is a Raft log, whose leader runs the handlers and logs their outcomes.
+// The core of ordered objects (docs/build/ordered.md). This file only connects the parts below, and
+// dispatches messages to them. A key's hash chooses one of a fixed number of groups. Each group is
+// a Raft log, whose leader runs the handlers and logs their outcomes.
 //
 //   a client's request ──► origin/router ──► groups/local-groups ──► objects/service ──► the objects core
 //                          origin/watchers           │                     │
 //                          origin/status-poll   groups/reconfiguration ──► raft/ ──► disk/journal
 //
-// A service also delivers the messages and webhooks of its objects (outbox/), and keeps the indexes of their classes (indexes/).
+// A service also delivers the messages and webhooks of its objects (outbox/), and keeps the indexes
+// of their classes (indexes/).
 //
-// The groups are created once, at the first ordered request, by a node that most others agree on (groups/creation.ts). Until then this core
-// sends nothing, stores nothing and has no deadline.
+// The groups are created once, at the first ordered request, by a node that most others agree on
+// (groups/creation.ts). Until then this core sends nothing, stores nothing and has no deadline.
 //
 // Terms that Raft does not have:
 //
 //   group set  a cluster's groups, which are created together and once: an id, and their number
-//   member     a node's part in one group, with its Raft state. A node that loses its disk becomes a new member, never the old one.
+//   member     a node's part in one group, with its Raft state. A node that loses its disk becomes
+//              a new member, never the old one.
 //   epoch      the number of a group's forced recoveries. Terms are compared only within one epoch.
 //   receipt    the stored response to a request, for its retries
-//   exporter   a node that is trusted like a member (`mayExport`): any in a private cluster, and those of `--allow-export` on an open network
-//   witnesses  the members on a group's preference list, whose word decides whether an untrusted node may speak for it (groups/witnesses.ts)
+//   exporter   a node that is trusted like a member (`mayExport`): any in a private cluster, and
+//              those of `--allow-export` on an open network
+//   witnesses  the members on a group's preference list, whose word decides whether an untrusted
+//              node may speak for it (groups/witnesses.ts)
 //   allowances a node's resource limits. Nodes exchange them, so that a leader can hand over to a member that allows more
 //   stray      a member that hears from no leader, and names itself in a `find`
 
@@ -104,9 +109,14 @@ export interface OrderInit extends Omit<NodeParts, 'counts' | 'mayExport'> {
   readonly allowances?: Allowances
   /** Default: all nodes may. */
   readonly mayExport?: NodeParts['mayExport']
-  /** Whether a node may read the indexes of groups of which it is no member. Default: only exporters may. */
+  /**
+   * Whether a node may read the indexes of groups of which it is no member. Default: only exporters
+   * may.
+   */
   readonly mayQuery?: (node: NodeId) => boolean
-  /** The indexes that classes have, by this node's copy of the catalog. Default: it knows of none. */
+  /**
+   * The indexes that classes have, by this node's copy of the catalog. Default: it knows of none.
+   */
   readonly indexes?: (() => IndexCatalog | undefined) | undefined
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
@@ -218,7 +228,10 @@ export class Order {
     return this.#groupSet?.groups
   }
 
-  /** In how many groups this node has a member. The node should not leave the cluster before that is 0. */
+  /**
+   * In how many groups this node has a member. The node should not leave the cluster before that
+   * is 0.
+   */
   get members(): number {
     return this.#members?.size ?? membersOn(this.#init.disk)
   }
@@ -227,7 +240,10 @@ export class Order {
     return this.#members?.leaderless ?? 0
   }
 
-  /** The messages and webhooks that wait in the groups which this node leads, and the failed ones that these keep. */
+  /**
+   * The messages and webhooks that wait in the groups which this node leads, and the failed ones
+   * that these keep.
+   */
   get backlog(): Omit<Backlog, 'oldest'> & { readonly failed: Record<DeadKind, number> } {
     const outboxes = this.#localGroups.flatMap(({ service }) => service?.outbox ?? [])
     const all = outboxes.flatMap(({ pending }) => pending.backlog ?? [])
@@ -264,7 +280,10 @@ export class Order {
     return this.#requests.start(...request)
   }
 
-  /** Asks the leader of a group a question (questions.ts), or the leaders of all groups about an index. */
+  /**
+   * Asks the leader of a group a question (questions.ts), or the leaders of all groups about an
+   * index.
+   */
   ask<Asked extends Question>(
     question: Asked,
     done: (answer: AnswerTo<Asked> | Failure) => void
@@ -293,8 +312,9 @@ export class Order {
   }
 
   /**
-   * Creates the groups here if no node knows of any. Otherwise each group without a majority continues from its longest log that can be
-   * found. `done` gets the groups in their state before the recovery.
+   * Creates the groups here if no node knows of any. Otherwise each group without a majority
+   * continues from its longest log that can be found. `done` gets the groups in their state before
+   * the recovery.
    */
   recover(done: (groups: readonly GroupView[]) => void, only?: readonly number[]): void {
     const { self, mayExport } = this.#init
@@ -308,14 +328,18 @@ export class Order {
         )
         if (survivor !== undefined && revision > 0)
           this.#send(survivor, { type: 'recover', group, epoch })
-        // Only this node may begin an epoch without entries (groups/local-groups.ts). A stranger must not, since the members may merely be restarting.
+        // Only this node may begin an epoch without entries (groups/local-groups.ts). A stranger
+        // must not, since the members may merely be restarting.
         else if (mayExport(self)) this.#send(self, { type: 'recover', group, epoch })
       }
       done(groups)
     })
   }
 
-  /** The node is about to stop. `done` is called when it may, with the number of groups that it could not wait for. */
+  /**
+   * The node is about to stop. `done` is called when it may, with the number of groups that it
+   * could not wait for.
+   */
   stop(done: (left: number) => void): void {
     this.#stopping = new Stopping({
       ...this.#init,
@@ -345,7 +369,10 @@ export class Order {
       if (bothHaveGroups || needsNoGroupSet(message)) this.#take(from, message)
   }
 
-  /** A node that knows of the groups can never help to create others, so each node hears of them as soon as it connects. */
+  /**
+   * A node that knows of the groups can never help to create others, so each node hears of them as
+   * soon as it connects.
+   */
   met(node: NodeId): void {
     this.#informed.take(node)
     if (this.#groupSet !== undefined) this.#send(node, GREETING)
@@ -383,14 +410,20 @@ export class Order {
     for (const node of this.#init.electorate().nodes) if (node !== this.#init.self) this.met(node)
   }
 
-  /** The disk has refused a write. Raft cannot continue with a gap between memory and disk, so the members behave as if the node had crashed. */
+  /**
+   * The disk has refused a write. Raft cannot continue with a gap between memory and disk, so the
+   * members behave as if the node had crashed.
+   */
   unwritten(): void {
     this.counts.add('storesRefused')
     this.#router.unwritten()
     if (this.#members !== undefined) this.#close(this.#init.now() + REOPEN_MS)
   }
 
-  /** The node holds no data, and has joined another cluster. It forgets its groups, and leaves the disk alone until `reopen`. */
+  /**
+   * The node holds no data, and has joined another cluster. It forgets its groups, and leaves the
+   * disk alone until `reopen`.
+   */
   abandon(): void {
     this.#close(Number.POSITIVE_INFINITY)
     this.#creation.restart()
@@ -426,7 +459,8 @@ export class Order {
       this.#sweeps.deadline
     )
     if (at === Number.POSITIVE_INFINITY) return undefined
-    // Work that a tick has left, or has caused, waits for the next millisecond, so that other inputs get their turn.
+    // Work that a tick has left, or has caused, waits for the next millisecond, so that other
+    // inputs get their turn.
     return { at: Math.max(Math.ceil(at), this.#tickedAt + 1), reason: 'ordered objects' }
   }
 
@@ -453,7 +487,10 @@ export class Order {
     }
   }
 
-  /** Settles, and emits the messages and the write that the inputs so far have led to. The more inputs share that, the less each costs. */
+  /**
+   * Settles, and emits the messages and the write that the inputs so far have led to. The more
+   * inputs share that, the less each costs.
+   */
   flush(): void {
     const { emit } = this.#init
     do {
@@ -485,8 +522,8 @@ export class Order {
   }
 
   /**
-   * Sends a failure in place of a query or an answer that is beyond a limit of the decoder. What an import brings is checked at the leader's
-   * own node too, because it is stored as it is.
+   * Sends a failure in place of a query or an answer that is beyond a limit of the decoder. What an
+   * import brings is checked at the leader's own node too, because it is stored as it is.
    */
   #isUnreadable(to: NodeId, message: GroupMessageOf<'ask' | 'answer'>): boolean {
     const { group, epoch, origin, id } = message
@@ -529,7 +566,8 @@ export class Order {
       this.#statusPoll.found(from, message)
     }
     if (this.#speaksForGroup(from, message) && !this.#believes(from, message.group)) {
-      // A former member is still dismissed. Only its term is ignored, because that would depose the leader.
+      // A former member is still dismissed. Only its term is ignored, because that would depose the
+      // leader.
       if (message.type !== 'find' || !message.stray?.term) return
       return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
     }
@@ -551,11 +589,15 @@ export class Order {
     this.#router.found(from, message)
   }
 
-  /** Whether the message could change this node's member, or where it sends the queries of its clients. */
+  /**
+   * Whether the message could change this node's member, or where it sends the queries of its
+   * clients.
+   */
   #speaksForGroup(from: NodeId, message: GroupMessage): boolean {
     const { group, epoch } = message
     const raft = this.#members?.groupOf(group)?.raft
-    // A recovery in a partition loses what the majority has written. So a member lets an untrusted node start one only after OUTAGE_MS.
+    // A recovery in a partition loses what the majority has written. So a member lets an untrusted
+    // node start one only after OUTAGE_MS.
     if (message.type === 'recover') {
       const waitMs = raft === undefined ? this.#init.options.electionMs : OUTAGE_MS
       return (this.#members?.leaderlessMs(group) ?? 0) < waitMs
@@ -567,7 +609,8 @@ export class Order {
       case 'dismiss':
         return message.member === raft?.id
       case 'find':
-        // A former member in a later term refuses its dismissal, and so cannot join again. An invited node gains no power by being heard.
+        // A former member in a later term refuses its dismissal, and so cannot join again. An
+        // invited node gains no power by being heard.
         if (this.#members?.groupOf(group)?.reconfiguration?.invites(from)) return false
         return (message.stray?.term ?? 0) > (raft?.term ?? Number.POSITIVE_INFINITY)
       case 'found':
@@ -582,7 +625,10 @@ export class Order {
     return node === self || mayExport(node) || this.#witnesses.believes(group, node)
   }
 
-  /** Tells a node this one's allowances, once for each connection. Usually they travel with the first other message. */
+  /**
+   * Tells a node this one's allowances, once for each connection. Usually they travel with the
+   * first other message.
+   */
   #inform(node: NodeId, mayWait = false): void {
     const { self, allowances } = this.#init
     if (node === self || allowances === undefined || this.#informed.get(node)) return
@@ -591,9 +637,11 @@ export class Order {
   }
 
   /**
-   * Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead, unless it was forwarded already.
-   * `from` is proven by the connection. `origin` is the node that the message claims to have begun at, and `sender` the one that it is taken to come from.
-   * Only a client's `request` from another node needs the last checks: that it is no duplicate message, and that its caller is genuine.
+   * Checks a query's sender and passes the query to the group's service. A follower forwards it to
+   * the leader instead, unless it was forwarded already. `from` is proven by the connection.
+   * `origin` is the node that the message claims to have begun at, and `sender` the one that it is
+   * taken to come from. Only a client's `request` from another node needs the last checks: that it
+   * is no duplicate message, and that its caller is genuine.
    */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove, mayExport, mayQuery = mayExport } = this.#init
@@ -619,7 +667,8 @@ export class Order {
     }
     // Only a member may pass a query on in the name of another node.
     const sender = from === origin || group.reconfiguration?.isMember(from) ? origin : from
-    // A gateway speaks only for its own connections, and a node only for the outboxes of its own groups.
+    // A gateway speaks only for its own connections, and a node only for the outboxes of its own
+    // groups.
     const maySpeak =
       'gateway' in query
         ? query.gateway === sender
@@ -627,7 +676,8 @@ export class Order {
     if (!maySpeak) return reply(NOT_HERE)
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply, sender)
     if (!this.#queries.add(origin, id)) return
-    // Only the reads of a private cluster name a calling object. Messages name theirs in a delivery, which is checked above.
+    // Only the reads of a private cluster name a calling object. Messages name theirs in a
+    // delivery, which is checked above.
     const isVouched =
       query.caller.id === origin &&
       sender === origin &&
@@ -640,7 +690,10 @@ export class Order {
     else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply, sender)
   }
 
-  /** Whether a query may bypass the handlers. Members may, and nodes that have the right. If a member passes the query on, its origin has to be one of these. */
+  /**
+   * Whether a query may bypass the handlers. Members may, and nodes that have the right. If a
+   * member passes the query on, its origin has to be one of these.
+   */
   #mayBypass(
     from: NodeId,
     origin: NodeId,
@@ -680,8 +733,8 @@ export class Order {
   }
 
   /**
-   * A peer's groups belong to another group set. Nothing is merged: each side keeps its own objects. The other node is told, so that it
-   * reports this too.
+   * A peer's groups belong to another group set. Nothing is merged: each side keeps its own
+   * objects. The other node is told, so that it reports this too.
    */
   #foreign(peer: NodeId): void {
     if (this.#foreigners.get(peer)) return
@@ -721,7 +774,10 @@ export class Order {
   }
 }
 
-/** A greeting only carries the group set, as every packet does. No member has this name, so its receiver ignores the message itself. */
+/**
+ * A greeting only carries the group set, as every packet does. No member has this name, so its
+ * receiver ignores the message itself.
+ */
 const GREETING: GroupMessage = {
   type: 'dismiss',
   group: 0,
@@ -736,7 +792,10 @@ function isAboutCreation(
   return message.type === 'claim' || message.type === 'pledge' || message.type === 'release'
 }
 
-/** Whether the message counts although one of the two nodes knows of no groups. A `found` does only if it says that its sender knows nothing. */
+/**
+ * Whether the message counts although one of the two nodes knows of no groups. A `found` does only
+ * if it says that its sender knows nothing.
+ */
 function needsNoGroupSet(message: GroupMessage): boolean {
   if (message.type === 'found') return message.status === undefined && message.epoch === 0
   return message.type === 'find' || message.type === 'allows' || isAboutCreation(message)

@@ -1,14 +1,17 @@
-// The questions that a node can ask the leader of a group, and their results. Each is declared here once. Its types, its bytes, its route
-// and who may ask it all follow from that (wire/codec.ts). The node, the driver, the simulator and the test network pass every question on
-// unchanged, as `order.ask` and `operator.answered`. To add a question:
+// The questions that a node can ask the leader of a group, and their results. Each is declared here
+// once. Its types, its bytes, its route and who may ask it all follow from that (wire/codec.ts).
+// The node, the driver, the simulator and the test network pass every question on unchanged, as
+// `order.ask` and `operator.answered`. To add a question:
 //
-// 1. Declare it in QUESTIONS, with a free tag and its result. A new kind of result goes at the end of
-//    RESULTS. Set `isExport` if the answer shows what the group stores. A member that cannot read a question
-//    drops the whole packet, so it needs a protocol level (packages/dht/model/wire.md, "New forms").
+// 1. Declare it in QUESTIONS, with a free tag and its result. A new kind of result goes at the end
+//    of RESULTS. Set `isExport` if the answer shows what the group stores. A member that cannot
+//    read a question drops the whole packet, so it needs a protocol level
+//    (packages/dht/model/wire.md, "New forms").
 //      size: { tag: 22, fields: struct({ key: ORDERED_KEY }), result: 'count', isExport: true }
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
 //      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
-// 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
+// 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question
+//    without a `key` names its `group`.
 import { type Failure, KEY_BYTES, type Key } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
 import {
@@ -67,17 +70,32 @@ interface Declaration {
   readonly tag: number
   readonly fields: Codec<object>
   readonly result: keyof typeof RESULTS
-  /** The question changes nothing, and shows what the group stores, bypassing the handlers. Only members and exporters may ask it. */
+  /**
+   * The question changes nothing, and shows what the group stores, bypassing the handlers. Only
+   * members and exporters may ask it.
+   */
   readonly isExport?: true
-  /** The question adds, repeats or removes sends, bypassing the handlers of their senders. Only members and exporters may ask it. */
+  /**
+   * The question adds, repeats or removes sends, bypassing the handlers of their senders. Only
+   * members and exporters may ask it.
+   */
   readonly changesSends?: true
-  /** The leader stores its content as it is, so the reader's limits are checked even if the question does not leave its node. */
+  /**
+   * The leader stores its content as it is, so the reader's limits are checked even if the question
+   * does not leave its node.
+   */
   readonly isImport?: true
-  /** With a field `cut`, it reads that consistent snapshot (objects/consistent-snapshots.ts), if the group has it. */
+  /**
+   * With a field `cut`, it reads that consistent snapshot (objects/consistent-snapshots.ts), if the
+   * group has it.
+   */
   readonly readsCut?: true
 }
 
-/** The tags of what may precede a question: the id of a consistent snapshot, or the connection of a room that makes a call. */
+/**
+ * The tags of what may precede a question: the id of a consistent snapshot, or the connection of a
+ * room that makes a call.
+ */
 export const PREFIXES = { cut: 11, connection: 17 }
 
 /** The id of a consistent snapshot has this many hex digits. */
@@ -105,7 +123,10 @@ export const QUESTIONS = {
   // ── from the nodes of clients ──
 
   request: { tag: 0, fields: REQUEST, result: 'response' },
-  /** A long poll. It is answered when the object's revision is not this one (0: no object), or after some seconds. */
+  /**
+   * A long poll. It is answered when the object's revision is not this one (0: no object), or after
+   * some seconds.
+   */
   watch: { tag: 1, fields: struct({ key: ORDERED_KEY, revision: whole() }), result: 'presence' },
   /** Only members and the nodes that may query can ask it (`mayQuery` in order.ts). */
   index: { tag: 16, fields: INDEX_REQUEST, result: 'indexed' },
@@ -116,7 +137,10 @@ export const QUESTIONS = {
 
   // ── about rooms (rooms/rooms.ts) ──
 
-  /** A long poll for the page after the cursor. It also renews the lease of the gateway's connections. */
+  /**
+   * A long poll for the page after the cursor. It also renews the lease of the gateway's
+   * connections.
+   */
   listen: { tag: 18, fields: struct({ gateway: NODE, ...CURSOR.fields }), result: 'heard' },
   announce: {
     tag: 19,
@@ -132,7 +156,10 @@ export const QUESTIONS = {
 
   // ── from operators (objects/operators.ts) ──
 
-  /** The group's objects whose keys have a prefix and come after a key. These keys are as clients see them. */
+  /**
+   * The group's objects whose keys have a prefix and come after a key. These keys are as clients
+   * see them.
+   */
   list: {
     tag: 2,
     fields: struct({
@@ -145,7 +172,10 @@ export const QUESTIONS = {
     isExport: true,
     readsCut: true
   },
-  /** The rows of an object. `snapshot` is the revision to read; 0 begins a snapshot, with the connections. Default: the current rows. */
+  /**
+   * The rows of an object. `snapshot` is the revision to read; 0 begins a snapshot, with the
+   * connections. Default: the current rows.
+   */
   rows: {
     tag: 3,
     fields: struct({
@@ -158,14 +188,19 @@ export const QUESTIONS = {
     isExport: true,
     readsCut: true
   },
-  /** Imports a part of an object's rows. `after` is the token of the part before, if there is one. */
+  /**
+   * Imports a part of an object's rows. `after` is the token of the part before, if there is one.
+   */
   stage: {
     tag: 4,
     fields: struct({ key: ORDERED_KEY, after: orUndefined(TOKEN), token: TOKEN, rows: ROWS }),
     result: 'rows',
     isImport: true
   },
-  /** Takes a consistent snapshot to a step, and renews its lease. The count is 1 if the group had the snapshot before. */
+  /**
+   * Takes a consistent snapshot to a step, and renews its lease. The count is 1 if the group had
+   * the snapshot before.
+   */
   step: {
     tag: 6,
     fields: struct({ cut: CUT, step: oneOf(CUT_STEPS), leaseMs: whole(0, LONGEST_LEASE_MS) }),
@@ -195,7 +230,10 @@ export const QUESTIONS = {
     isImport: true,
     changesSends: true
   },
-  /** Cancels one send of an object, or all. `withMessages`: also messages that have no answer, and so may have taken effect. */
+  /**
+   * Cancels one send of an object, or all. `withMessages`: also messages that have no answer, and
+   * so may have taken effect.
+   */
   cancel: {
     tag: 10,
     fields: struct({ key: ORDERED_KEY, id: optional(SEND_ID), withMessages: BOOLEAN }),
@@ -231,7 +269,10 @@ export const QUESTIONS = {
   traffic: { tag: 21, fields: struct({}), result: 'traffic', isExport: true }
 } as const satisfies Record<string, Declaration>
 
-/** An object on a page. `hasRows` comes with `record`, and says that the object has rows or connections as well. */
+/**
+ * An object on a page. `hasRows` comes with `record`, and says that the object has rows or
+ * connections as well.
+ */
 const LISTED = merged(
   struct({
     key: KEY,
@@ -245,9 +286,15 @@ const LISTED = merged(
 
 /** The position of a result is its tag, so a new one goes last. */
 export const RESULTS = {
-  /** The node does not lead the group, or no longer does. `mayHaveRun`: a later leader may still commit the request. */
+  /**
+   * The node does not lead the group, or no longer does. `mayHaveRun`: a later leader may still
+   * commit the request.
+   */
   elsewhere: struct({ mayHaveRun: BOOLEAN }),
-  /** Any question may get a response that has failed. `isRecorded`: the request has a receipt, so every attempt gets this response. */
+  /**
+   * Any question may get a response that has failed. `isRecorded`: the request has a receipt, so
+   * every attempt gets this response.
+   */
   response: struct({ response: RESPONSE, isRecorded: BOOLEAN }),
   /** The revision of an object, or that of its group if it does not exist. */
   presence: struct({ revision: whole(), exists: BOOLEAN }),
@@ -299,7 +346,10 @@ export type Query<Kind extends QuestionKind = QuestionKind> = {
 
 export type Result = CaseOf<'kind', typeof RESULTS>
 
-/** The result of a question that this node does not serve, and has not begun. Its origin looks for the leader. */
+/**
+ * The result of a question that this node does not serve, and has not begun. Its origin looks for
+ * the leader.
+ */
 export const NOT_HERE: Result = { kind: 'elsewhere', mayHaveRun: false }
 
 /** The result of a question that has failed, and has left no receipt. */
@@ -336,7 +386,10 @@ type Addressed<Asked> = Asked extends { readonly key: Key }
   ? Asked
   : Asked & { readonly group: number }
 
-/** What `Order.ask` takes. A question about an index goes to all groups. The questions that the core asks by itself are left out. */
+/**
+ * What `Order.ask` takes. A question about an index goes to all groups. The questions that the core
+ * asks by itself are left out.
+ */
 export type Question =
   | Addressed<Query<Exclude<QuestionKind, 'request' | 'watch' | 'deliver' | 'index'>>>
   | { readonly kind: 'index'; readonly question: IndexQuestion }

@@ -1,5 +1,6 @@
-// What the parts of this core get from their surroundings, at three levels: the node, one of its groups, and one term as that group's leader.
-// Each part extends one of these by what it alone needs.
+// What the parts of this core get from their surroundings, at three levels: the node, one of its
+// groups, and one term as that group's leader. Each part extends one of these by what it alone
+// needs.
 import type {
   Actor,
   ClusterClocks,
@@ -34,7 +35,10 @@ export interface Placement {
   stallOf?(node: NodeId): StalledPart | undefined
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
-  /** The name of the node's machine, which nodes that fail together share. Absent: each node has a machine to itself. */
+  /**
+   * The name of the node's machine, which nodes that fail together share. Absent: each node has a
+   * machine to itself.
+   */
   machineOf?(node: NodeId): string
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
   isMisfit(): boolean
@@ -55,7 +59,10 @@ export interface NodeParts {
   readonly clocks: ClusterClocks
   /** An assertion has failed. */
   readonly broken: (message: string) => void
-  /** Whether a node is trusted like a member: it may list the objects and rows of any group, and is believed about it. */
+  /**
+   * Whether a node is trusted like a member: it may list the objects and rows of any group, and is
+   * believed about it.
+   */
   readonly mayExport: (node: NodeId) => boolean
 }
 
@@ -69,12 +76,18 @@ export interface GroupParts extends NodeParts {
   readonly epoch: number
   readonly log: Log
   readonly journal: Journal
-  /** Reads a key of the replicated state in the node's other groups. Storage limits count all groups together. */
+  /**
+   * Reads a key of the replicated state in the node's other groups. Storage limits count all groups
+   * together.
+   */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
   readonly usage: UsageBounds
   /** What visitors have added to all groups that this node leads. */
   readonly visitors: StorageShares
-  /** Requests a flush of the group: something may be ready to send, or its deadline may have moved closer. */
+  /**
+   * Requests a flush of the group: something may be ready to send, or its deadline may have moved
+   * closer.
+   */
   readonly touched: () => void
 }
 

@@ -1,5 +1,6 @@
-// Batches the outgoing messages of all Raft groups until the end of the core's step, so that those for one node share a packet.
-// Answers to idle heartbeats may wait longer: for the next urgent message to their node.
+// Batches the outgoing messages of all Raft groups until the end of the core's step, so that those
+// for one node share a packet. Answers to idle heartbeats may wait longer: for the next urgent
+// message to their node.
 import type { NodeId } from '@halley/model'
 import type { GroupMessage } from './group-messages.ts'
 
@@ -13,7 +14,10 @@ interface Queue {
 }
 
 export class Unsent {
-  /** A queue stays until a heartbeat finds it empty. Otherwise a busy node would create it again in each step. */
+  /**
+   * A queue stays until a heartbeat finds it empty. Otherwise a busy node would create it again in
+   * each step.
+   */
   readonly #queues = new Map<NodeId, Queue>()
   readonly #urgent: Queue[] = []
 

@@ -1,4 +1,5 @@
-// Unique keys at the moments that the simulator rarely hits: a leader fails while an entry or a claim of its own is undecided.
+// Unique keys at the moments that the simulator rarely hits: a leader fails while an entry or a
+// claim of its own is undecided.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { indexId } from '@halley/class-model'

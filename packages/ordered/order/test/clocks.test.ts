@@ -1,4 +1,5 @@
-// Promises that depend on a group's two clocks (objects/group-clock.ts), under wrong clocks and across a change of leader.
+// Promises that depend on a group's two clocks (objects/group-clock.ts), under wrong clocks and
+// across a change of leader.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from '../src/questions.ts'

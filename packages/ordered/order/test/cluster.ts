@@ -1,5 +1,6 @@
-// Three cores in memory, with perfect links and disks, for tests that need to reach between them. Faults and timing are the simulator's
-// subject. A stand-in for the objects core stores each put as it is, and counts messages.
+// Three cores in memory, with perfect links and disks, for tests that need to reach between them.
+// Faults and timing are the simulator's subject. A stand-in for the objects core stores each put as
+// it is, and counts messages.
 
 import assert from 'node:assert/strict'
 import {
@@ -25,7 +26,10 @@ import { Order } from '../src/order.ts'
 import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
 import { plainMessage } from './plain-entries.ts'
 
-/** The limits of packages/dht/storage, which this package may not import. A key needs room for the node's prefix. */
+/**
+ * The limits of packages/dht/storage, which this package may not import. A key needs room for the
+ * node's prefix.
+ */
 const STORAGE = { changes: 10_000, keyBytes: 1_500, valueBytes: 9 * 1024 * 1024 }
 
 export class MapDisk implements Disk {
@@ -96,7 +100,9 @@ export class Cluster {
   indexes: IndexCatalog | undefined
   /** The nodes that do not notice time passing. */
   readonly paused = new Set<NodeId>()
-  /** The nodes that have left the ring, do not fit into the cluster, or have lost their database. */
+  /**
+   * The nodes that have left the ring, do not fit into the cluster, or have lost their database.
+   */
   readonly left = new Set<NodeId>()
   readonly unproved = new Set<NodeId>()
   readonly misfits = new Set<NodeId>()

@@ -1,4 +1,5 @@
-// A cluster creates its groups by itself, and once, whichever nodes are asked and whichever are away.
+// A cluster creates its groups by itself, and once, whichever nodes are asked and whichever are
+// away.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, encodeValue, type NodeId, orderedKey } from '@halley/model'

@@ -1,4 +1,5 @@
-// Members with small disks: the group refuses to grow, keeps serving reads, and gets its room back when objects shrink.
+// Members with small disks: the group refuses to grow, keeps serving reads, and gets its room back
+// when objects shrink.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, encodeValue, type NodeId, orderedKey } from '@halley/model'

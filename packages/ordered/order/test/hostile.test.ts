@@ -1,5 +1,6 @@
-// A member that lies can ruin its group (witnesses.test.ts has the nodes that are no members). But it must not harm the node: whatever it sends, the core
-// does not throw, keep itself busy, hoard, write what the storage rejects, or send what others cannot read. cluster.ts fails on all of these
+// A member that lies can ruin its group (witnesses.test.ts has the nodes that are no members). But
+// it must not harm the node: whatever it sends, the core does not throw, keep itself busy, hoard,
+// write what the storage rejects, or send what others cannot read. cluster.ts fails on all of these
 // but the hoarding.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

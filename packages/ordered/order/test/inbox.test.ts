@@ -1,4 +1,5 @@
-// Deliveries that are repeated, late or damaged. In these nodes a message does nothing, and its answer counts the runs so far.
+// Deliveries that are repeated, late or damaged. In these nodes a message does nothing, and its
+// answer counts the runs so far.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, type Failure, orderedKey } from '@halley/model'

@@ -1,5 +1,5 @@
-// Indexes in the groups: what a query costs and confirms, and how an index gets over changes that bypassed
-// it, recoveries, damage and its removal.
+// Indexes in the groups: what a query costs and confirms, and how an index gets over changes that
+// bypassed it, recoveries, damage and its removal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type IndexDefinition, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'

@@ -1,4 +1,5 @@
-// What a client is told when its request is not answered in time. NO_MAJORITY sends operators looking for dead nodes, so it must be true.
+// What a client is told when its request is not answered in time. NO_MAJORITY sends operators
+// looking for dead nodes, so it must be true.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientRequest, type ClientResponse, encodeValue, orderedKey } from '@halley/model'

@@ -1,5 +1,5 @@
-// Whatever a node writes or sends, every node can read: inputs at and beyond the limits of the decoders, and
-// oversized entries on disks.
+// Whatever a node writes or sends, every node can read: inputs at and beyond the limits of the
+// decoders, and oversized entries on disks.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

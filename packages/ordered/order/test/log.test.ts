@@ -1,4 +1,5 @@
-// The journal, the log and the leader's view, against plain maps. A crash may cut the journal's queue anywhere.
+// The journal, the log and the leader's view, against plain maps. A crash may cut the journal's
+// queue anywhere.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/model'

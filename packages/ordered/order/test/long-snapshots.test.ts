@@ -1,4 +1,5 @@
-// An export whose reader has stopped keeps its consistent snapshot for any time. What the snapshot saves must not grow with that time.
+// An export whose reader has stopped keeps its consistent snapshot for any time. What the snapshot
+// saves must not grow with that time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, orderedKey, under } from '@halley/model'

@@ -1,4 +1,5 @@
-// One Raft member for tests. The test plays all other members, moves the clock, and decides when the journal reaches the disk.
+// One Raft member for tests. The test plays all other members, moves the clock, and decides when
+// the journal reaches the disk.
 
 import assert from 'node:assert/strict'
 import { createPrng } from '@halley/model'

@@ -1,4 +1,5 @@
-// No voluntary step lowers the number of failures that a group survives, and a disk that was rolled back costs no write.
+// No voluntary step lowers the number of failures that a group survives, and a disk that was rolled
+// back costs no write.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, type NodeId, orderedKey } from '@halley/model'

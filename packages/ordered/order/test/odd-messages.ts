@@ -1,4 +1,5 @@
-// Messages for tests: real ones from a cluster at work, and the same with odd values in their fields.
+// Messages for tests: real ones from a cluster at work, and the same with odd values in their
+// fields.
 import { encodeValue, type Key, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
@@ -210,7 +211,10 @@ export function oddChange(prng: Prng): Change {
   ])
 }
 
-/** The message with some of its fields changed. It keeps its shape, so that most such messages can be encoded and decoded. */
+/**
+ * The message with some of its fields changed. It keeps its shape, so that most such messages can
+ * be encoded and decoded.
+ */
 export function oddly(message: GroupMessage, prng: Prng, members: readonly string[]): GroupMessage {
   const share = prng.pick([0.05, 0.2, 0.5])
   const vary = (value: unknown, name: string): unknown => {

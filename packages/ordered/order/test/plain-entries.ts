@@ -1,4 +1,5 @@
-// Entries that were encoded or read keep their bytes, and decode their changes on demand. Tests compare and vary them as plain objects.
+// Entries that were encoded or read keep their bytes, and decode their changes on demand. Tests
+// compare and vary them as plain objects.
 import type { GroupMessage } from '../src/group-messages.ts'
 import type { RaftMessage } from '../src/raft/messages.ts'
 

@@ -1,4 +1,5 @@
-// What `Order.ask` derives from the declaration of a question: its group, its kind of answer, and whether all members can read it.
+// What `Order.ask` derives from the declaration of a question: its group, its kind of answer, and
+// whether all members can read it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Failure, orderedKey } from '@halley/model'

@@ -1,4 +1,5 @@
-// Groups without requests send few heartbeats. That must delay neither a failover nor the news of a silent member.
+// Groups without requests send few heartbeats. That must delay neither a failover nor the news of a
+// silent member.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, orderedKey } from '@halley/model'

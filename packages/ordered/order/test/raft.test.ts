@@ -1,5 +1,5 @@
-// The rules of Raft, one at a time, on a single member (member.ts). The first five parts follow figure 3.1 of Ongaro's dissertation; the
-// numbers of sections are the dissertation's too.
+// The rules of Raft, one at a time, on a single member (member.ts). The first five parts follow
+// figure 3.1 of Ongaro's dissertation; the numbers of sections are the dissertation's too.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ORDER_DEFAULTS } from '../src/options.ts'
@@ -12,7 +12,10 @@ const { electionMs, heartbeatMs } = ORDER_DEFAULTS
 const to = (id: MemberId, message: RaftMessage) => ({ ...message, to: id })
 const typesOf = (messages: readonly RaftMessage[]): string[] => messages.map(({ type }) => type)
 
-/** The leader of term 2. All members have its log, which is committed: one entry of term 1, and one of term 2. */
+/**
+ * The leader of term 2. All members have its log, which is committed: one entry of term 1, and one
+ * of term 2.
+ */
 function settledLeader(): Member {
   const member = new Member({ log: [1] }).elect()
   member.acknowledge([B, C])

@@ -1,4 +1,5 @@
-// The disk space of receipts is bounded (objects/receipt-room.ts), and a request still takes effect once.
+// The disk space of receipts is bounded (objects/receipt-room.ts), and a request still takes effect
+// once.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, encodeValue, NO_USAGE } from '@halley/model'
@@ -9,7 +10,10 @@ import { PUT } from './odd-messages.ts'
 const LARGE = encodeValue('soup '.repeat(18_000))
 const MINUTE = 60_000
 
-/** A group whose gets stand for calls. Each answers with `answer`, and changes the object if `writes` is set. */
+/**
+ * A group whose gets stand for calls. Each answers with `answer`, and changes the object if
+ * `writes` is set.
+ */
 function menu() {
   const cluster = new Cluster({ storageBytes: RESERVED_BYTES, receiptMs: MINUTE })
   const method = { answer: LARGE, writes: false }
@@ -62,7 +66,8 @@ test('large answers of calls that change nothing are all given, but few are stor
   method.answer = encodeValue('fish')
   assert.deepEqual(call('first'), first)
   assert.equal(codeOf(call('read-39')), 'ok')
-  // The client was told that this call changed nothing, so a late attempt must not change anything either.
+  // The client was told that this call changed nothing, so a late attempt must not change anything
+  // either.
   method.writes = true
   assert.equal(codeOf(call('read-39')), 'TIMEOUT')
   assert.equal(revision(), undefined)

@@ -1,4 +1,5 @@
-// While a majority is slow, a request reaches its leader many times: the client hedges at each gateway, and each gateway sends it again.
+// While a majority is slow, a request reaches its leader many times: the client hedges at each
+// gateway, and each gateway sends it again.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, encodeValue, orderedKey } from '@halley/model'

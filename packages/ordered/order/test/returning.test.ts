@@ -1,4 +1,5 @@
-// A member connects again. Its group elects a leader at once if it has none, and keeps the one that it has.
+// A member connects again. Its group elects a leader at once if it has none, and keeps the one that
+// it has.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, type NodeId, orderedKey } from '@halley/model'

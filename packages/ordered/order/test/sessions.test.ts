@@ -1,4 +1,5 @@
-// Numbered requests take effect once, although their group keeps only the answers that the sender may lack (objects/sessions.ts).
+// Numbered requests take effect once, although their group keeps only the answers that the sender
+// may lack (objects/sessions.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -18,7 +19,10 @@ import { PUT } from './odd-messages.ts'
 
 const MINUTE = 60_000
 
-/** A group whose gets stand for the calls of a counter. The answer is the count, with `padding` bytes. */
+/**
+ * A group whose gets stand for the calls of a counter. The answer is the count, with `padding`
+ * bytes.
+ */
 function counter(nodes = NODES) {
   const quorum = { n: nodes.length, r: 1, w: 1 }
   const cluster = new Cluster({ storageBytes: RESERVED_BYTES, receiptMs: MINUTE, quorum }, nodes)

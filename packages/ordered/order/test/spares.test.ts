@@ -1,4 +1,5 @@
-// A lone client's writes reach a majority at once, and the other follower in batches (raft/leader.ts).
+// A lone client's writes reach a majority at once, and the other follower in batches
+// (raft/leader.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster } from './cluster.ts'

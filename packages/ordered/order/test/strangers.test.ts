@@ -1,5 +1,5 @@
-// What a modified node may ask the leader of a group in which it has no member. Group 0 has the members a, b and c, and group 1 has d, e
-// and f. The node x is far from both.
+// What a modified node may ask the leader of a group in which it has no member. Group 0 has the
+// members a, b and c, and group 1 has d, e and f. The node x is far from both.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { spanOfRows } from '@halley/class-model'

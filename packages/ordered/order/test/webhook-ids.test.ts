@@ -1,4 +1,5 @@
-// A group that continues from a copy of its disks numbers its sends as it did before. A destination must not take a new one for a duplicate.
+// A group that continues from a copy of its disks numbers its sends as it did before. A destination
+// must not take a new one for a duplicate.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ResultOf } from '../src/questions.ts'

@@ -1,4 +1,5 @@
-// How a node without a member weighs the words of witnesses. The group's list is a to e, and x is far from it.
+// How a node without a member weighs the words of witnesses. The group's list is a to e, and x is
+// far from it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TRANSITION_MS } from '@halley/model'
@@ -28,7 +29,10 @@ class Judge {
     this.witnesses.believes(0, 'anybody')
   }
 
-  /** Each witness names its voters, the leader first. Then time passes, by default until silent witnesses are given up. */
+  /**
+   * Each witness names its voters, the leader first. Then time passes, by default until silent
+   * witnesses are given up.
+   */
   hears(words: Record<string, string>, { hasLeader = true, ms = 2 * heartbeatMs } = {}): this {
     for (const [witness, voters] of Object.entries(words)) {
       const members = { voters: [...voters].map((node) => BORN + node) }

@@ -1,4 +1,5 @@
-// Among strangers, a node that is no member has no power over a group. The members are a, b and c; d is a client's node, and x lies.
+// Among strangers, a node that is no member has no power over a group. The members are a, b and c;
+// d is a client's node, and x lies.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, decodeValue, encodeValue, type NodeId } from '@halley/model'
@@ -174,7 +175,10 @@ test('while all members are down, it takes a modified node near the group to beg
 
 const FOUR = { quorum: { n: 4, r: 3, w: 3 } }
 
-/** The only voter, a, is lost before its learners have votes. Of these, b and c have its log, and y has nothing. */
+/**
+ * The only voter, a, is lost before its learners have votes. Of these, b and c have its log, and y
+ * has nothing.
+ */
 function withOnlyLearners(
   cluster: Cluster,
   begin: () => void,

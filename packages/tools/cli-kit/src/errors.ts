@@ -1,10 +1,11 @@
-// The errors of the `halley` command: the table of its own error codes, and `CliError`, with which a command fails (exit code 1). Usage
-// errors come from commander, the library that parses the command line (exit code 2).
+// The errors of the `halley` command: the table of its own error codes, and `CliError`, with which
+// a command fails (exit code 1). Usage errors come from commander, the library that parses the
+// command line (exit code 2).
 import { CodedError, ModelError } from '@halley/model'
 
 /**
- * Codes that only the command line has. Those of nodes and of the library pass through unchanged. docs/reference/errors.md is generated from this
- * table.
+ * Codes that only the command line has. Those of nodes and of the library pass through unchanged.
+ * docs/reference/errors.md is generated from this table.
  */
 export const CLI_ERRORS = {
   NODE_UNREACHABLE: {
@@ -156,13 +157,18 @@ export function unless(...codes: string[]): (error: unknown) => undefined {
   }
 }
 
-/** For `catch`: turns a `CliError` into the result. Any other error is a bug, and is thrown again. */
+/**
+ * For `catch`: turns a `CliError` into the result. Any other error is a bug, and is thrown again.
+ */
 export function asResult(error: unknown): CliError {
   if (error instanceof CliError) return error
   throw error
 }
 
-/** Parses some input. If the model refuses it, `refuse` gets the reason, and returns or throws instead. */
+/**
+ * Parses some input. If the model refuses it, `refuse` gets the reason, and returns or throws
+ * instead.
+ */
 export function parseOr<T, Else>(parse: () => T, refuse: (reason: string) => Else): T | Else {
   try {
     return parse()

@@ -1,4 +1,5 @@
-// @halley/cli-kit: what commands are made of. It reads arguments, settings and files, asks a node's gateway, and prints to the terminal.
+// @halley/cli-kit: what commands are made of. It reads arguments, settings and files, asks a node's
+//   gateway, and prints to the terminal.
 export * from './errors.ts'
 export * from './gateway/ask.ts'
 export * from './gateway/classes.ts'

@@ -1,12 +1,16 @@
 // Tells a long-running command when to stop. Four things request a stop:
 //
-//   1. A signal. The first one requests a clean stop, and a second one ends the process at once. One Ctrl-C may arrive twice: from the
-//      terminal, and from npm. So a signal within SAME_MS of the first one is ignored.
-//   2. The end of the lifeline. A lifeline is standard input that the parent process holds open. It ends when the parent closes it or dies.
-//   3. The end of npm, if npm started the command. npm does not pass SIGTERM on, but ends alone, and the command gets another parent
-//      process. Without npm, a new parent requests nothing: somebody may have put the node into the background.
-//   4. A closed terminal, which sends SIGHUP. The exception is a node that was started with nohup. The launcher recognizes that
-//      (bin/hang-up.js), and listens to SIGHUP before this module does. A closed terminal may also end npm, which then requests no stop.
+//   1. A signal. The first one requests a clean stop, and a second one ends the process at once.
+//      One Ctrl-C may arrive twice: from the terminal, and from npm. So a signal within SAME_MS of
+//      the first one is ignored.
+//   2. The end of the lifeline. A lifeline is standard input that the parent process holds open. It
+//      ends when the parent closes it or dies.
+//   3. The end of npm, if npm started the command. npm does not pass SIGTERM on, but ends alone,
+//      and the command gets another parent process. Without npm, a new parent requests nothing:
+//      somebody may have put the node into the background.
+//   4. A closed terminal, which sends SIGHUP. The exception is a node that was started with nohup.
+//      The launcher recognizes that (bin/hang-up.js), and listens to SIGHUP before this module
+//      does. A closed terminal may also end npm, which then requests no stop.
 import { constants } from 'node:os'
 import type { Readable } from 'node:stream'
 import { every, steadyMs } from '@halley/clock'
@@ -20,7 +24,10 @@ export interface StopRequest {
 }
 
 export interface StopSources {
-  /** Emits the names of signals. If it already has a listener for SIGHUP, a closed terminal does not stop the process. */
+  /**
+   * Emits the names of signals. If it already has a listener for SIGHUP, a closed terminal does not
+   * stop the process.
+   */
   readonly signals: Pick<NodeJS.EventEmitter, 'on' | 'removeListener' | 'listenerCount'>
   /** Ends the process at once. */
   readonly exit: (code: number) => void

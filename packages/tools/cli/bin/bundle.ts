@@ -1,8 +1,8 @@
-// node bundle.ts FOLDER [SOURCES]: bundles the program into a few files in FOLDER (cached-bundle.js says
-// why), and what nodes serve to browsers: the client for web pages, and the console.
+// node bundle.ts FOLDER [SOURCES]: bundles the program into a few files in FOLDER (cached-bundle.js
+// says why), and what nodes serve to browsers: the client for web pages, and the console.
 //
-// Some modules read files beside their own source. In the bundle they find them below SOURCES, which is this
-// checkout by default.
+// Some modules read files beside their own source. In the bundle they find them below SOURCES,
+// which is this checkout by default.
 import { readFile, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import process from 'node:process'
@@ -44,7 +44,9 @@ export async function loadMetered() {
 
 const MAIN = join(CHECKOUT, 'packages/tools/cli/src/main.ts')
 
-/** The packages that a short command may import on demand, each with its entry in the whole program. */
+/**
+ * The packages that a short command may import on demand, each with its entry in the whole program.
+ */
 const ON_DEMAND: Record<string, string> = {
   halley: 'halley',
   '@halley/aso': 'aso',
@@ -59,7 +61,8 @@ const FOR_NODE = {
   platform: 'node',
   format: 'esm',
   target: 'node26',
-  // The applications import the package by its name, whose files in `dist` are written after the bundle.
+  // The applications import the package by its name, whose files in `dist` are written after the
+  // bundle.
   alias: {
     'halley-dht': join(CHECKOUT, 'packages/interfaces/library/src/index.ts'),
     'halley-dht/object': join(CHECKOUT, 'packages/ordered/aso/src/index.ts')
@@ -99,8 +102,8 @@ const { metafile } = await build({
   metafile: isPackage
 })
 
-// The files that the whole program shares among its commands have all that any of them needs. So the short
-// commands are bundled again by themselves, which halves the code that they load.
+// The files that the whole program shares among its commands have all that any of them needs. So
+// the short commands are bundled again by themselves, which halves the code that they load.
 await build({
   ...FOR_NODE,
   entryPoints: { short: MAIN },
@@ -133,7 +136,10 @@ function sourceOf(name: string): string {
   return fileURLToPath(import.meta.resolve(name))
 }
 
-/** The packages of the whole program have classes of their own, so `instanceof` fails on their errors. */
+/**
+ * The packages of the whole program have classes of their own, so `instanceof` fails on their
+ * errors.
+ */
 function keepOnlyShortCommands(bundler: PluginBuild): void {
   // The launcher gives the other commands to the whole program.
   bundler.onResolve({ filter: /^\.\/program\.ts$/ }, () => ({ external: true }))
@@ -146,9 +152,10 @@ function keepOnlyShortCommands(bundler: PluginBuild): void {
 }
 
 /**
- * When Node's own modules are imported, it reads all their exports, and some of these load further modules:
- * `node:http` loads a WebSocket client, which takes twice as long as Node's start. So each importer gets a
- * module of its own in their place, of which the bundler keeps the names that are used.
+ * When Node's own modules are imported, it reads all their exports, and some of these load further
+ * modules: `node:http` loads a WebSocket client, which takes twice as long as Node's start. So each
+ * importer gets a module of its own in their place, of which the bundler keeps the names that are
+ * used.
  */
 function importBuiltinsByName(bundler: PluginBuild): void {
   bundler.onResolve({ filter: /^node:/ }, ({ path, importer, kind }) =>

@@ -1,7 +1,9 @@
-// Keeps a bundle of the program in node_modules, and makes a new one (bundle.ts) when a source has changed.
+// Keeps a bundle of the program in node_modules, and makes a new one (bundle.ts) when a source has
+// changed.
 //
-// The program and its dependencies are 1,500 modules. Loading them one by one takes half a second of CPU at each start, and 19 MB of memory
-// for as long as the node runs (docs/operate/resources.md). The bundle has few files:
+// The program and its dependencies are 1,500 modules. Loading them one by one takes half a second
+// of CPU at each start, and 19 MB of memory for as long as the node runs
+// (docs/operate/resources.md). The bundle has few files:
 //
 //   node_modules/.cache/halley/program/<digest of the sources>/main.mjs      the program; lazy imports are in files of their own
 //                                                              short.mjs     the commands that only ask a node
@@ -41,14 +43,16 @@ const ABANDONED_MS = 3_600_000
 const UNWRITABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOSPC'])
 
 /**
- * The URL of the module to run: the bundle, which is built if necessary, or the sources if that fails.
+ * The URL of the module to run: the bundle, which is built if necessary, or the sources if that
+ * fails.
  * @param {string} cache folder of the bundles
  * @param {string} entry the file of the bundle
  */
 export function programIn(cache, entry) {
   const builds = join(cache, 'program')
   const list = join(cache, 'sources.txt')
-  // Listing the folders takes half as long as the digest. A new source matters only once another imports it.
+  // Listing the folders takes half as long as the digest. A new source matters only once another
+  // imports it.
   const known = existsSync(list) ? readFileSync(list, 'utf8').split('\n') : []
   const unchanged = join(builds, digestOf(known), entry)
   if (existsSync(unchanged)) return pathToFileURL(unchanged).href
@@ -100,7 +104,10 @@ function buildInto(builds, build) {
     rmSync(join(builds, name), { recursive: true, force: true })
 }
 
-/** The files that the bundle is made of, relative to the checkout. package-lock.json stands for the libraries. */
+/**
+ * The files that the bundle is made of, relative to the checkout. package-lock.json stands for the
+ * libraries.
+ */
 function listSources() {
   const patterns = [
     '{packages/*/*,sandbox}/src/**',
@@ -117,7 +124,8 @@ function listSources() {
 }
 
 /**
- * A hash of the name, size and time of each file, and of the place of the checkout and the version of Node.
+ * A hash of the name, size and time of each file, and of the place of the checkout and the version
+ * of Node.
  * @param {string[]} files relative to the checkout
  */
 function digestOf(files) {

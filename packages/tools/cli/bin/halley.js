@@ -22,7 +22,9 @@ const entry = SHORT.split(' ').includes(process.argv[2] ?? '') ? 'short.mjs' : '
 const BUILT = new URL(`../../../../program/${entry}`, import.meta.url)
 const isPackage = existsSync(BUILT)
 
-/** It is inside Halley's own folder, so only a user who could change Halley can plant code in it. */
+/**
+ * It is inside Halley's own folder, so only a user who could change Halley can plant code in it.
+ */
 const CACHE = fileURLToPath(
   new URL(
     isPackage ? '../../../../../.cache' : '../../../../node_modules/.cache/halley',
@@ -30,8 +32,8 @@ const CACHE = fileURLToPath(
   )
 )
 
-// Worker threads and child processes find the folder in the environment. If it cannot be written, Node saves
-// nothing and reports no error.
+// Worker threads and child processes find the folder in the environment. If it cannot be written,
+// Node saves nothing and reports no error.
 process.env.NODE_COMPILE_CACHE ??= CACHE
 module.enableCompileCache(process.env.NODE_COMPILE_CACHE)
 

@@ -1,9 +1,10 @@
-// Bundles the library for the package: the modules of a node, and the libraries that they use except libp2p.
+// Bundles the library for the package: the modules of a node, and the libraries that they use
+// except libp2p.
 //
-// Node takes longer to find and link modules than to run them, so they are joined into a few chunks. What is
-// imported on demand stays in chunks of its own. A chunk reads no file beside it, so a program can bundle it
-// again (docs/build/shipping.md): texts, the interpreter and the code of threads are embedded. The build
-// fails if a source still refers to its own URL.
+// Node takes longer to find and link modules than to run them, so they are joined into a few
+// chunks. What is imported on demand stays in chunks of its own. A chunk reads no file beside it,
+// so a program can bundle it again (docs/build/shipping.md): texts, the interpreter and the code of
+// threads are embedded. The build fails if a source still refers to its own URL.
 import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
@@ -24,15 +25,15 @@ const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 const NATIVE = ['esbuild', 'lmdb', 'udx-native']
 
 /**
- * libp2p, and the libraries that it loads anyway. They stay outside, so that a program and its node have the
- * same classes, and the program's `overrides` apply to both.
+ * libp2p, and the libraries that it loads anyway. They stay outside, so that a program and its node
+ * have the same classes, and the program's `overrides` apply to both.
  */
 const LIBP2P =
   /^(?:(?:libp2p|multiformats|uint8arraylist)(?:$|\/)|@(?:libp2p|chainsafe|multiformats|noble)\/)/
 
 /**
- * This one is bundled all the same. Its dependency calls `require`, which would fail in a program's bundle.
- * The peer ids and addresses that it reports come from the installed libraries.
+ * This one is bundled all the same. Its dependency calls `require`, which would fail in a program's
+ * bundle. The peer ids and addresses that it reports come from the installed libraries.
  */
 const MDNS = '@libp2p/mdns'
 
@@ -47,18 +48,21 @@ const COMMON = {
   bundle: true,
   platform: 'node',
   target: 'node26',
-  // V8 keeps the text of a module, at two bytes a character if only one comment has a character beyond Latin-1.
+  // V8 keeps the text of a module, at two bytes a character if only one comment has a character
+  // beyond Latin-1.
   minifyWhitespace: true,
   // Node prints the whole line in which an uncaught error was thrown.
   lineLimit: 160,
   legalComments: 'none',
   logLevel: 'error',
-  // Otherwise `ws` looks for two optional native libraries with `require`, which an ES module lacks.
+  // Otherwise `ws` looks for two optional native libraries with `require`, which an ES module
+  // lacks.
   define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' }
 } satisfies BuildOptions
 
 /**
- * @param entries sources, from the checkout's root. Each becomes a module at the same path below `dist`
+ * @param entries sources, from the checkout's root. Each becomes a module at the same path below
+ *   `dist`
  * @param interpreter the metered binary of the sandbox
  */
 export async function bundleLibrary(
@@ -93,7 +97,9 @@ function leaveLibp2p(bundler: PluginBuild): void {
   )
 }
 
-/** CommonJS libraries call `require` for the modules of Node, and an ES module has no such function. */
+/**
+ * CommonJS libraries call `require` for the modules of Node, and an ES module has no such function.
+ */
 function requireBuiltIns(bundler: PluginBuild): void {
   bundler.onResolve({ filter: /^[\w:/]+$/ }, ({ path, kind }) =>
     kind === 'require-call' && isBuiltin(path) ? { path, namespace: 'built-in' } : undefined
@@ -129,7 +135,10 @@ async function withFilesBeside({ path }: OnLoadArgs): Promise<OnLoadResult> {
   return { contents, loader: 'ts' }
 }
 
-/** A script without imports. Its variables are local to a function, because a script's own would be global. */
+/**
+ * A script without imports. Its variables are local to a function, because a script's own would be
+ * global.
+ */
 async function scriptOfThread(entry: string): Promise<string> {
   const { outputFiles } = await build({
     ...COMMON,

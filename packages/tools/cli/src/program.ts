@@ -1,5 +1,5 @@
-// Defines the program with all its commands. Loading them takes several times as long as a get, so run.ts
-// imports this file only on demand.
+// Defines the program with all its commands. Loading them takes several times as long as a get, so
+// run.ts imports this file only on demand.
 import type { Command, Terminal } from '@halley/cli-kit'
 import { addBackup } from './commands/backup.ts'
 import { addCall } from './commands/call.ts'

@@ -63,7 +63,8 @@ function dashAdvice(args: readonly string[]): string {
 
 // Commander prints its suggestion on a second line. Here it follows on the same one.
 function usageLine(text: string): string {
-  // commander lists the arguments when there are too many. They may be the words of an unquoted secret.
+  // commander lists the arguments when there are too many. They may be the words of an unquoted
+  // secret.
   const message = text
     .replace(/^error: /, '')
     .replace(/^(too many arguments.*? but got \d+): .*/s, '$1.')

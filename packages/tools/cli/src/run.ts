@@ -3,7 +3,8 @@
 //   0   the command succeeded, or showed its help
 //   1   it failed; one line on stderr says why
 //   2   it was called wrongly; one line on stderr says what is wrong
-//   3   a class refused a call: the method threw, is unknown, or has other parameters; one line on stderr has the error
+//   3   a class refused a call: the method threw, is unknown, or has other parameters; one line on
+//       stderr has the error
 
 import { type Command, explain, guarded, isFromMethod, type Terminal } from '@halley/cli-kit'
 import { CommanderError } from 'commander'
@@ -29,8 +30,8 @@ import { type AddCommand, rootCommand } from './root-command.ts'
  * @param typed the arguments, without the name of the program: `['get', 'greeting']`
  */
 export async function run(typed: readonly string[], output: Terminal): Promise<number> {
-  // In a shell script with Windows line ends, the last word of each line ends with a carriage return. It is removed, except from a text
-  // that is to be signed, which may contain one.
+  // In a shell script with Windows line ends, the last word of each line ends with a carriage
+  // return. It is removed, except from a text that is to be signed, which may contain one.
   const last = typed.at(-2) === '--text' ? undefined : typed.length - 1
   const args = typed.map((arg, at) => (at === last ? arg.replace(/\r$/, '') : arg))
   const isJson = args.includes('--json')
@@ -49,12 +50,14 @@ export async function run(typed: readonly string[], output: Terminal): Promise<n
 }
 
 const HELP = new Set(['commander.helpDisplayed', 'commander.version'])
-/** The files that an experiment names are a part of it, and an invalid experiment is a usage error. */
+/**
+ * The files that an experiment names are a part of it, and an invalid experiment is a usage error.
+ */
 const INVALID_EXPERIMENT = new Set(['DATA_INVALID', 'DATA_UNREADABLE'])
 
 /**
- * The commands that only ask a node and print its answer. Starting is most of their cost, so their modules
- * import a compiler, a sandbox or a node only on demand.
+ * The commands that only ask a node and print its answer. Starting is most of their cost, so their
+ * modules import a compiler, a sandbox or a node only on demand.
  */
 export const SHORT_COMMANDS = new Map<string | undefined, AddCommand>([
   ['get', addGet],

@@ -1,4 +1,5 @@
-// A folder that is used for one backup after another: it restores the last complete one, whatever happens to its successor.
+// A folder that is used for one backup after another: it restores the last complete one, whatever
+// happens to its successor.
 import assert from 'node:assert/strict'
 import fs, {
   cpSync,
@@ -201,7 +202,8 @@ for (const isAside of [false, true])
     await first.node.delete('old')
     await second.node.set('new', 1)
 
-    // The folder as a kill would leave it. A lock ends with its process, and a copy of its files would end it too.
+    // The folder as a kill would leave it. A lock ends with its process, and a copy of its files
+    // would end it too.
     const states: string[] = []
     let isCopying = false
     for (const name of ['renameSync', 'rmSync'] as const) {
@@ -346,7 +348,10 @@ function copiesIn(folder: string): number {
   ).length
 }
 
-/** Gives the folder a further replaced backup with its present copies: a stored folder may have many. */
+/**
+ * Gives the folder a further replaced backup with its present copies: a stored folder may have
+ * many.
+ */
 function leaveReplaced(folder: string, second: number): string {
   const aside = join(folder, `replaced-2026-05-01T03-00-0${second}.000Z`)
   for (const copy of readBackup(folder).copies)

@@ -1,4 +1,5 @@
-// Backups of running nodes: their copies work as data folders, and their objects come back to a network.
+// Backups of running nodes: their copies work as data folders, and their objects come back to a
+// network.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
@@ -81,7 +82,8 @@ test('a restore of one key reads no other object, and checks the pages of the co
   // This process has checked the files that it has made.
   fs.cpSync(join(folder, 'made'), backup, { recursive: true })
   const target = await startNode(t, join(folder, 'target'))
-  // Each value that is read has its checksum verified, and the check of a file begins with its permissions.
+  // Each value that is read has its checksum verified, and the check of a file begins with its
+  // permissions.
   const [checksums, accesses] = [t.mock.method(zlib, 'crc32'), t.mock.method(fs, 'accessSync')]
   syncBuiltinESMExports()
   t.after(() => {

@@ -1,4 +1,5 @@
-// Test helpers: run a command in the test's process and capture its output, or start a real process and wait for its output.
+// Test helpers: run a command in the test's process and capture its output, or start a real process
+// and wait for its output.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'

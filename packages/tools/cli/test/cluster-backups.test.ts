@@ -1,4 +1,5 @@
-// The backups that the nodes of `halley cluster init` keep, and what becomes of them on a full disk.
+// The backups that the nodes of `halley cluster init` keep, and what becomes of them on a full
+// disk.
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,7 +35,10 @@ const FULL_DISK = `data:text/javascript,
 test('backups make room for the database, unless the operator has said how long to keep them', async (t) => {
   const data = temporaryFolder(t)
   const folder = join(data, 'backups')
-  /** Runs a node until it has written a backup, which it moves away. Returns that file's name and text. */
+  /**
+   * Runs a node until it has written a backup, which it moves away. Returns that file's name and
+   * text.
+   */
   const backUp = async (...flags: string[]): Promise<[string, string]> => {
     const start = ['start', '--data', data, '--http', '127.0.0.1:0', '--n', '1', '--workers', '1']
     const args = ['--import', FULL_DISK, LAUNCHER, ...start, '--backup-every', '1h', ...flags]

@@ -1,4 +1,5 @@
-// An import into five real nodes keeps its checks, its quorum, its resumption and its undo while nodes fail.
+// An import into five real nodes keeps its checks, its quorum, its resumption and its undo while
+// nodes fail.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -23,7 +23,9 @@ async function served(t: TestContext) {
   )
   const ask = (...args: string[]) => captured(...args, '--node', gateway.url)
 
-  /** Runs the suggested command, with `filler` for its placeholder. Returns the items afterwards. */
+  /**
+   * Runs the suggested command, with `filler` for its placeholder. Returns the items afterwards.
+   */
   const follow = async (command: string, filler: string): Promise<string[]> => {
     const { code, out } = await ask('get', 'list')
     assert.equal(code, 1)

@@ -8,7 +8,10 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { chooseDataFolder } from '../src/node/data-folder.ts'
 import { running } from './captured.ts'
 
-/** The folder that is chosen, and the warning, if these folders have a database. All paths are relative to one folder. */
+/**
+ * The folder that is chosen, and the warning, if these folders have a database. All paths are
+ * relative to one folder.
+ */
 function choice(t: TestContext, databases: string[], flags: string[], configured?: string) {
   const root = temporaryFolder(t)
   const at = (path: string) => join(root, path)

@@ -1,4 +1,5 @@
-// A demo that is killed leaves no node behind. This is apart from demo.test.ts, which the quick tier runs.
+// A demo that is killed leaves no node behind. This is apart from demo.test.ts, which the quick
+// tier runs.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'

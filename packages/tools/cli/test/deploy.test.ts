@@ -1,4 +1,5 @@
-// Tests halley deploy and halley set, and the notices of halley put when its result may be unexpected.
+// Tests halley deploy and halley set, and the notices of halley put when its result may be
+// unexpected.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

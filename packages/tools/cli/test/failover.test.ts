@@ -1,4 +1,5 @@
-// Commands whose settings file lists several nodes. Proxies stand for the nodes, so that a test can make each one fail.
+// Commands whose settings file lists several nodes. Proxies stand for the nodes, so that a test can
+// make each one fail.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

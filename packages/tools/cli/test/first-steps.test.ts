@@ -1,4 +1,5 @@
-// What a new user meets first: the help, the refusal of a misspelt handler, the limits of an object, and a port that is taken.
+// What a new user meets first: the help, the refusal of a misspelt handler, the limits of an
+// object, and a port that is taken.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'

@@ -1,4 +1,5 @@
-// An import that succeeds leaves instances that work, and a request that is refused leaves the cluster as it was.
+// An import that succeeds leaves instances that work, and a request that is refused leaves the
+// cluster as it was.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -285,7 +286,8 @@ test('a refused request changes nothing', async (t) => {
   await Promise.all([call('issue/1', 'vote'), call('tally/a', 'add'), ordered.set('seat', 'Ada')])
   await until(async () => (await classes.list()).every(({ state }) => state === 'current'))
 
-  // Another cluster, whose export would raise the revisions. It has a class that this one lacks, and one of another kind.
+  // Another cluster, whose export would raise the revisions. It has a class that this one lacks,
+  // and one of another kind.
   const other = await cluster(t)
   await other.node.classes.deploy('counter', { code: await counterCode(1) })
   await other.call('counter/a', 'add')

@@ -33,7 +33,8 @@ test('init makes a project that runs, and passes its test', async (t) => {
   assert.match(tested.stdout, /pass 3/)
 })
 
-// With each change, the templates are compiled as a part of the checkout, and the guide's project with its own settings.
+// With each change, the templates are compiled as a part of the checkout, and the guide's project
+// with its own settings.
 for (const command of [['init'], ['lab', 'init']])
   test(`${command.join(' ')} makes a project that compiles [release]`, async (t) => {
     const folder = join(await folderWithPackages(t), 'word-count')

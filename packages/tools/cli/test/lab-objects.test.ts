@@ -1,4 +1,5 @@
-// The commands that measure with objects: in a running network, and for the Comet paper's evaluation.
+// The commands that measure with objects: in a running network, and for the Comet paper's
+// evaluation.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { globSync, readFileSync } from 'node:fs'

@@ -44,7 +44,10 @@ test('a short command knows the variables of all commands', () => {
   for (const command of commands) assert.deepEqual(variableFaults(command, env), [])
 })
 
-/** Prints the size of the files that the process has loaded, and whether Node's WebSocket client is among them. */
+/**
+ * Prints the size of the files that the process has loaded, and whether Node's WebSocket client is
+ * among them.
+ */
 const COUNTING = `let bytes = 0
 process.getBuiltinModule('node:module').registerHooks({
   load(url, context, next) {
@@ -133,7 +136,8 @@ test('the bundle is small, and is built again only when a source has changed', a
       )
     }
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
-    // Each library that they share with the node splits a chunk, though, and so does each lazy import. Unbundled, there are thousands of files.
+    // Each library that they share with the node splits a chunk, though, and so does each lazy
+    // import. Unbundled, there are thousands of files.
     assert.ok(files.length < 300, `few files: ${files.length}`)
   }
 })
@@ -174,7 +178,8 @@ async function copiedCheckout(t: TestContext): Promise<string> {
     if (!['@halley', 'halley', '.cache', '.bin'].includes(name))
       await symlink(join(CHECKOUT, 'node_modules', name), join(modules, name))
   }
-  // The links to the packages of this repository are relative, so their copies lead into the copied checkout.
+  // The links to the packages of this repository are relative, so their copies lead into the copied
+  // checkout.
   for (const name of ['halley', '@halley'])
     await cp(join(CHECKOUT, 'node_modules', name), join(modules, name), {
       recursive: true,

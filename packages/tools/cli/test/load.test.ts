@@ -1,4 +1,5 @@
-// `halley call --each` against a real node. The method adds, so a call that ran twice would show in the sum.
+// `halley call --each` against a real node. The method adds, so a call that ran twice would show in
+// the sum.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

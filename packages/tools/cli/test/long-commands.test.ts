@@ -1,4 +1,5 @@
-// Export, import, backup, restore and keys against a real node behind a faulty proxy: they finish whole, or fail and can be resumed.
+// Export, import, backup, restore and keys against a real node behind a faulty proxy: they finish
+// whole, or fail and can be resumed.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
@@ -138,7 +139,8 @@ test('an export never publishes the draft of another export to the same file', a
   for (const more of [[], ['--resume']]) {
     const { proxy, run, file } = await served(t)
     await writeFile(file, 'former')
-    // The second export fetches all pages and fails in its check, while the first one waits for its second page.
+    // The second export fetches all pages and fails in its check, while the first one waits for its
+    // second page.
     proxy.handle = async (path, _response, pass) => {
       if (!path.includes('?next=')) return pass()
       refuse(proxy, (path) => path.startsWith('/v1/keys'))

@@ -1,4 +1,5 @@
-// The mistakes that first objects are made with: each is named, with its place where there is one, and with what to do instead.
+// The mistakes that first objects are made with: each is named, with its place where there is one,
+// and with what to do instead.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

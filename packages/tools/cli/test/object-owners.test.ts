@@ -1,4 +1,5 @@
-// The owner of a single object, by command, client and HTTP, at a real node whose gateway has tokens.
+// The owner of a single object, by command, client and HTTP, at a real node whose gateway has
+// tokens.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// The commands for classes at a node of an open network. The nodes listen on `localhost` by its name, so they count as reachable by strangers.
+// The commands for classes at a node of an open network. The nodes listen on `localhost` by its
+// name, so they count as reachable by strangers.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// The commands against real nodes: one list of cases for both key spaces, and then what only ordered objects have.
+// The commands against real nodes: one list of cases for both key spaces, and then what only
+// ordered objects have.
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -11,7 +11,10 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
 import { captured, running } from './captured.ts'
 
-/** Each run of `transfer` draws an item, so the webhook of a discarded run would be in no account's list. */
+/**
+ * Each run of `transfer` draws an item, so the webhook of a discarded run would be in no account's
+ * list.
+ */
 const ACCOUNT = `import { comet, Refusal } from 'halley-dht/object'
 export default class Account {
   static senders = { deposit: ['account'] }
@@ -42,7 +45,9 @@ interface Books {
 
 const TOKEN = 'Bearer sk_0123456789abcdef'
 
-/** The files of the class and of its destination, which is a server that keeps the ids of each item. */
+/**
+ * The files of the class and of its destination, which is a server that keeps the ids of each item.
+ */
 async function bank(t: TestContext) {
   const seen = new Map<string, Set<unknown>>()
   const server = createServer(async (request, response) => {

@@ -1,4 +1,5 @@
-// A node that is left alone reads its own copy: through the library, the HTTP client and the command line.
+// A node that is left alone reads its own copy: through the library, the HTTP client and the
+// command line.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import test from 'node:test'

@@ -1,4 +1,5 @@
-// Two participants of an open network, each with a project and a node. The nodes listen on `localhost` by its name, so they count as open.
+// Two participants of an open network, each with a project and a node. The nodes listen on
+// `localhost` by its name, so they count as open.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'

@@ -63,7 +63,8 @@ test('a class that only gains a warning from a later bundler keeps its version',
   )
   assert.deepEqual([status, existsSync(saves)], [0, false], err)
 
-  // Without the stored code, the command cannot tell that nothing changes, and says why it has no save.
+  // Without the stored code, the command cannot tell that nothing changes, and says why it has no
+  // save.
   const proxy = await startProxy(t, gateway.url)
   const refusal = JSON.stringify({
     error: { code: 'EXPORT_INCOMPLETE', message: 'a node refuses' }

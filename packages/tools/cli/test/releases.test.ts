@@ -1,4 +1,5 @@
-// `halley deploy` for a project with a page, and what `rollback`, `undo` and an import do to that page.
+// `halley deploy` for a project with a page, and what `rollback`, `undo` and an import do to that
+// page.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// Users who sign in, or whom an operator acts as, on their way from the library, the client, HTTP and the command line to the handlers. There
-// are more nodes than copies, so some requests pass a node that is neither the coordinator nor a home.
+// Users who sign in, or whom an operator acts as, on their way from the library, the client, HTTP
+// and the command line to the handlers. There are more nodes than copies, so some requests pass a
+// node that is neither the coordinator nor a home.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -94,7 +95,8 @@ for (const isOrdered of [false, true]) {
     const code =
       'export default { onGet({ claims }) { return [claims.groups.length, String(claims.tenant)] } }'
     await at('a').deploy('groups', { code })
-    // With names instead of ids, the JWT is longer than all that a connection may send before its token.
+    // With names instead of ids, the JWT is longer than all that a connection may send before its
+    // token.
     const groups = Array.from({ length: 200 }, () => randomUUID().padEnd(80, 'x'))
     const more = `"aio":"${'x'.repeat(1_000)}","tenant":1234567890123456789`
     const jwt = await idp.signText('ann', `"groups":${JSON.stringify(groups)},${more}`)

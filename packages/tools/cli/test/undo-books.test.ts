@@ -1,4 +1,5 @@
-// Money moves between accounts during a bad deploy and the ways back, and the sum has to stay the same.
+// Money moves between accounts during a bad deploy and the ways back, and the sum has to stay the
+// same.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

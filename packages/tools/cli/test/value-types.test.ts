@@ -1,5 +1,5 @@
-// Dates, maps and sets outside a node: for the client, for programs that do not know them, on the command
-// line and in exports.
+// Dates, maps and sets outside a node: for the client, for programs that do not know them, on the
+// command line and in exports.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'

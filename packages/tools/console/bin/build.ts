@@ -1,13 +1,15 @@
-// Bundles the console for browsers. packages/tools/cli/bin/bundle.ts calls this, and nodes serve the files
-// (packages/interfaces/gateway/src/routes/console.ts).
+// Bundles the console for browsers. packages/tools/cli/bin/bundle.ts calls this, and nodes serve
+// the files (packages/interfaces/gateway/src/routes/console.ts).
 //
 //   index.html                 the page
-//   main-HASH.js, …            its modules; the editor and the figures are loaded when they are needed
+//   main-HASH.js, …            its modules; the editor and the figures are loaded when they are
+//                              needed
 //   trials-HASH.js             the web worker that runs handlers in the sandbox of nodes
 //   world-HASH.js              the web worker with a simulated network
 //   interpreter-HASH.wasm      the JavaScript engine of the sandbox
 //
-// All are compressed already. The names change with the contents, so browsers keep the files for ever.
+// All are compressed already. The names change with the contents, so browsers keep the files for
+// ever.
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
@@ -24,7 +26,10 @@ import {
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const SOURCES = join(ROOT, 'packages/tools/console/src')
 
-/** What the worker gets in place of modules of Node.js, and of the engine and the threads of the sandbox. */
+/**
+ * What the worker gets in place of modules of Node.js, and of the engine and the threads of the
+ * sandbox.
+ */
 const IN_BROWSER: Record<string, string> = {
   'node:buffer': 'others.ts',
   'node:crypto': 'crypto.ts',
@@ -40,7 +45,10 @@ const IN_BROWSER: Record<string, string> = {
   './subtle.ts': 'others.ts'
 }
 
-/** What packages/measuring/testing takes from the library. It stands in for both entries, the public and the internal one. */
+/**
+ * What packages/measuring/testing takes from the library. It stands in for both entries, the public
+ * and the internal one.
+ */
 const OF_LIBRARY = `
   export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
   export { Client, HalleyError, Logs, Operators } from '@halley/local-client'
@@ -113,8 +121,11 @@ function nameOf({ outputFiles = [] }: BuildResult, entry: string, ending = '.js'
   return names.find((name) => name.startsWith(`${entry}-`) && name.endsWith(ending))
 }
 
-/** What docs/reference/errors.md advises for each code. Its table of requests has a further column before the advice, with the HTTP status.
- * If a code has several rows, the first one counts, which is that for requests. */
+/**
+ * What docs/reference/errors.md advises for each code. Its table of requests has a further column
+ * before the advice, with the HTTP status. If a code has several rows, the first one counts, which
+ * is that for requests.
+ */
 async function readRemedies() {
   const page = await readFile(join(ROOT, 'docs/reference/errors.md'), 'utf8')
   const rows = page.split('\n').filter((line) => line.startsWith('| <a id='))
@@ -181,7 +192,10 @@ async function withStreamsLibrary({ path }: OnLoadArgs) {
   return { contents: `export const readStreamsLibrary = () => ${JSON.stringify(text)}` }
 }
 
-/** Puts the code that runs inside the sandbox into a bundle. The package's library is built with this too. */
+/**
+ * Puts the code that runs inside the sandbox into a bundle. The package's library is built with
+ * this too.
+ */
 export function embedGuestCode(bundler: PluginBuild): void {
   bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
   bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)

@@ -1,4 +1,5 @@
-// Each text colour of the console can be read on what is behind it, in light and dark: 4.5 to 1, as WCAG 2 wants (1.4.3).
+// Each text colour of the console can be read on what is behind it, in light and dark: 4.5 to 1, as
+// WCAG 2 wants (1.4.3).
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

@@ -26,7 +26,10 @@ test('the console shows what ails a cluster', {
   const { id } = JSON.parse(await (await fetch(`${odd}/v1/status`)).text())
   const page = await openConsole(t, node, '#network')
   const health = page.getByLabel('Health')
-  /** Waits for a state of the odd node. The page is made to ask at once, as when its tab is shown again. */
+  /**
+   * Waits for a state of the odd node. The page is made to ask at once, as when its tab is shown
+   * again.
+   */
   const shows = (state: string) =>
     until(async () => {
       await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")

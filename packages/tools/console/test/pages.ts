@@ -53,7 +53,10 @@ export async function startNodes(
   return urls
 }
 
-/** A page on which everything is an error that a browser complains of, and each request to another host. */
+/**
+ * A page on which everything is an error that a browser complains of, and each request to another
+ * host.
+ */
 export async function openConsole(t: TestContext, node: string, hash = '#objects'): Promise<Page> {
   const page = await browser!.newPage({ viewport: { width: 1280, height: 800 } })
   const faults: string[] = []

@@ -1,4 +1,5 @@
-// Runs of workflows in a browser: the console operates them, and an application's page follows one with the client.
+// Runs of workflows in a browser: the console operates them, and an application's page follows one
+// with the client.
 //
 //   SCREENSHOTS=docs/images node --test packages/tools/console/test/runs.test.ts      renews the picture of docs/build/runs.md
 import assert from 'node:assert/strict'

@@ -1,4 +1,5 @@
-// @halley/exports: moves objects out of a cluster and back in, through a node's gateway: exports, imports, scheduled backups and undo.
+// @halley/exports: moves objects out of a cluster and back in, through a node's gateway: exports,
+//   imports, scheduled backups and undo.
 export { type Checkpoint, Collector, type ExportTotals } from './export/collect.ts'
 export { HeldCut } from './export/cut.ts'
 export { type BackupOptions, ScheduledBackups, thinnedOut } from './export/scheduled-backups.ts'

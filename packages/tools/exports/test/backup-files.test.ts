@@ -23,7 +23,10 @@ async function cluster(t: TestContext) {
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop().then(() => node.stop()))
   await node.ordered.set('colour', 'blue')
-  /** Runs a daily schedule until it has written a backup and thinned out the others. Resolves to the new file. */
+  /**
+   * Runs a daily schedule until it has written a backup and thinned out the others. Resolves to the
+   * new file.
+   */
   const backUp = async (folder: string, options: Partial<BackupOptions> = {}): Promise<string> => {
     const logged: string[] = []
     const daily = { folder, everyMs: DAY, keepMs: 30 * DAY, ...options }

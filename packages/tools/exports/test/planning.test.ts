@@ -1,4 +1,5 @@
-// Holds the manual's table for planning against the files of a real node. Each figure has to suffice, and must not be twice what is needed.
+// Holds the manual's table for planning against the files of a real node. Each figure has to
+// suffice, and must not be twice what is needed.
 import assert from 'node:assert/strict'
 import { randomBytes, randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
@@ -34,7 +35,10 @@ function assertPlanned(what: string, bytes: number, planned: number): void {
 const bytesIn = (folder: string): number =>
   readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)
 
-/** Writes that many keys. Returns the bytes for each key in the database and in a scheduled backup, and the folder's further bytes while the node ran. */
+/**
+ * Writes that many keys. Returns the bytes for each key in the database and in a scheduled backup,
+ * and the folder's further bytes while the node ran.
+ */
 async function measure(
   t: TestContext,
   keys: number,
@@ -69,8 +73,8 @@ async function measure(
     await until(() => logged.length > 0)
     assert.match(logged.join(), /written to/)
   }
-  // Free pages depend on the timing of commits, also of those during a compaction of a running node. In a database this small they would swamp the
-  // figures, so they count as working space.
+  // Free pages depend on the timing of commits, also of those during a compaction of a running
+  // node. In a database this small they would swamp the figures, so they count as working space.
   await (await openLmdbStorage({ folder: data, compact: true })).close()
   const database = statSync(join(data, 'halley.mdb')).size
   const backup = bytesIn(folder) / readdirSync(folder).length

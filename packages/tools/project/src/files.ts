@@ -1,7 +1,9 @@
-// Finds the classes and workflows of a project, for `halley deploy`, `halley dev` and whatever else deploys one.
+// Finds the classes and workflows of a project, for `halley deploy`, `halley dev` and whatever else
+// deploys one.
 //
-// They are the files directly in the project's folder whose default export is a class or an async function. A package.json can name other
-// folders and files instead: {"halley": {"deploy": ["src/server"]}}.
+// They are the files directly in the project's folder whose default export is a class or an async
+// function. A package.json can name other folders and files instead: {"halley": {"deploy":
+// ["src/server"]}}.
 
 import { existsSync, statSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
@@ -13,14 +15,23 @@ import { decodeText, isPlainObject, NOT_UTF8 } from '@halley/model'
 export interface Project {
   /** The project's folder, which holds the web page. */
   readonly folder: string
-  /** The files of the classes and workflows. If the list is empty, they are searched for, so files that are created later count too. */
+  /**
+   * The files of the classes and workflows. If the list is empty, they are searched for, so files
+   * that are created later count too.
+   */
   readonly files: readonly string[]
 }
 
-/** Matches the names of files that may hold a class or a workflow. Tests, type declarations and tools' settings do not, whatever they export. */
+/**
+ * Matches the names of files that may hold a class or a workflow. Tests, type declarations and
+ * tools' settings do not, whatever they export.
+ */
 export const SCRIPT = /^[^.].*(?<!\.test|\.spec|\.config|\.d)\.m?[jt]s$/i
 
-/** Whether the default export is a class or an async function. This looks at the text alone, because a file with a syntax error cannot be compiled. */
+/**
+ * Whether the default export is a class or an async function. This looks at the text alone, because
+ * a file with a syntax error cannot be compiled.
+ */
 export function isDeployable(text: string): boolean {
   const [, name] = /^\s*export\s+default\s+(\w+)/m.exec(text) ?? []
   if (name === undefined) return false
@@ -59,7 +70,10 @@ export interface Settings {
   readonly page: string | undefined
   /** The command that builds it. */
   readonly build: string | undefined
-  /** The path at which the page is served, such as `game/`. If undefined, it is inferred from the page's links (page-base.ts). */
+  /**
+   * The path at which the page is served, such as `game/`. If undefined, it is inferred from the
+   * page's links (page-base.ts).
+   */
   readonly base: string | undefined
 }
 

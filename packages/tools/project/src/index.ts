@@ -1,4 +1,5 @@
-// @halley/project: an author's project. It finds, compiles and tries the project's code, deploys it, and serves it during development.
+// @halley/project: an author's project. It finds, compiles and tries the project's code, deploys
+//   it, and serves it during development.
 
 /** Loaded on demand, with a node and the bundler, so that the other commands start faster. */
 export const loadDevServer = () => import('./dev/serve.ts')

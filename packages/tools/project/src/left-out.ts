@@ -1,5 +1,5 @@
-// Finds the files of a project that look like a class or a workflow, and that its deploy leaves out (files.ts). Otherwise their author
-// would learn of that only from a failing call.
+// Finds the files of a project that look like a class or a workflow, and that its deploy leaves out
+// (files.ts). Otherwise their author would learn of that only from a failing call.
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, extname, join, resolve } from 'node:path'

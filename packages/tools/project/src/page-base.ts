@@ -1,4 +1,5 @@
-// Finds the base path that a page was built for. A bundler puts it into the links, but not into the output folder:
+// Finds the base path that a page was built for. A bundler puts it into the links, but not into the
+// output folder:
 //
 //   index.html loads /game/assets/index.js, and the folder has assets/index.js   ──►   the base is game/
 //   it loads nothing, links to /game/rules/, and the folder has rules/index.html  ──►   the same
@@ -13,14 +14,18 @@ const ORIGIN = 'http://page.invalid'
 /** No file of a page has an empty or hidden segment, a backslash or a control character. */
 const ODD_PATH = /(?:^|\/)[./]|[\\\p{Cc}]/u
 
-/** The base under which the page has the most of the files that its HTML names, such as `game/`. Empty for the root. */
+/**
+ * The base under which the page has the most of the files that its HTML names, such as `game/`.
+ * Empty for the root.
+ */
 export function baseOf(html: string, has: HasFile): string {
   // SvelteKit's links are relative, and its start script names the base.
   const [, named] =
     /__sveltekit_\w+\s*=\s*\{[^}]{0,200}\bassets:\s*"\/([\w~-][\w.~/-]*)"/.exec(html) ?? []
   if (named !== undefined) return `${named}/`
   const found = linksIn(html).filter((path) => prefixOf(path, has) !== undefined)
-  // The bundler writes the links to scripts and styles. Those to images are often written by hand, without the base.
+  // The bundler writes the links to scripts and styles. Those to images are often written by hand,
+  // without the base.
   const voters = found.some(isCode) ? found.filter(isCode) : found
   const votes = Map.groupBy(voters, (path) => prefixOf(path, has) as string)
   const [winner] = [...votes].sort(
@@ -29,10 +34,14 @@ export function baseOf(html: string, has: HasFile): string {
   return winner?.[0] ?? ''
 }
 
-/** The base that a link suggests: the shortest prefix whose removal leaves the path of one of the page's files. */
+/**
+ * The base that a link suggests: the shortest prefix whose removal leaves the path of one of the
+ * page's files.
+ */
 function prefixOf(path: string, has: HasFile): string | undefined {
   const starts = [0, ...Array.from(path.matchAll(/\//g), ({ index }) => index + 1)]
-  // A link to a bare folder or its index.html does not count, because the page's own index.html would match under any base.
+  // A link to a bare folder or its index.html does not count, because the page's own index.html
+  // would match under any base.
   const start = starts.find(
     (at) => !/^(?:index\.html)?$/.test(path.slice(at)) && serves(path.slice(at), has)
   )
@@ -43,7 +52,10 @@ function serves(path: string, has: HasFile): boolean {
   return [path, `${path}.html`, path.replace(/([^/])$/, '$1/').concat('index.html')].some(has)
 }
 
-/** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. If the page has a 404.html, links to pages count too. */
+/**
+ * The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. If
+ * the page has a 404.html, links to pages count too.
+ */
 export function missingLinks(html: string, base: string, has: HasFile): string[] {
   const tags = has('404.html')
     ? /<(?:a|base|link|script)\b[^<>]*>/gi

@@ -1,4 +1,5 @@
-// The base path of a built page, and where its files are stored. The HTML has the shape that each tool writes.
+// The base path of a built page, and where its files are stored. The HTML has the shape that each
+// tool writes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

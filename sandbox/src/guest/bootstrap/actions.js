@@ -1,15 +1,22 @@
-// The actions of an event: what a handler asks the node to do if it succeeds, such as logging a line or sending a message. This code runs inside the
-// interpreter. The actions collect in an array, which the host reads after the handler (../../reply.ts).
+// The actions of an event: what a handler asks the node to do if it succeeds, such as logging a
+// line or sending a message. This code runs inside the interpreter. The actions collect in an
+// array, which the host reads after the handler (../../reply.ts).
 import { apply, define, Failure, slice, toWellFormed } from './built-ins.js'
 import { loading } from './event.js'
 import { copy, MAX_ACTIONS, MAX_TEXT, note } from './host.js'
 
 /** @typedef {typeof import('../host.js')} Services */
 
-/** Names, and times given as strings, are truncated to this many characters when they leave the heap. The node's own limit is lower. */
+/**
+ * Names, and times given as strings, are truncated to this many characters when they leave the
+ * heap. The node's own limit is lower.
+ */
 export const MAX_CHARACTERS = 256
 
-/** Lines of `console` that one event keeps. They do not count as actions, because logging must not make a handler fail. */
+/**
+ * Lines of `console` that one event keeps. They do not count as actions, because logging must not
+ * make a handler fail.
+ */
 const MAX_LINES = 64
 
 // Computed here, because handlers pay for each instruction that runs during an event.
@@ -55,7 +62,8 @@ export const aroundCopies = (around) => {
 }
 
 /**
- * Fixes a value as it is now, so that later changes do not affect an action. Returns a valid primitive itself, or else [the index of a copy on the host].
+ * Fixes a value as it is now, so that later changes do not affect an action. Returns a valid
+ * primitive itself, or else [the index of a copy on the host].
  * @param {unknown} value @param {string} name for errors @param {boolean} [isOfCall]
  */
 export const snapshot = (value, name, isOfCall) => {
@@ -86,7 +94,8 @@ export const logLine = (line) => {
 }
 
 /**
- * Logs a line of `console`. Lines are dropped while the module loads, because they would be part of the heap's snapshot, and so of every event.
+ * Logs a line of `console`. Lines are dropped while the module loads, because they would be part of
+ * the heap's snapshot, and so of every event.
  * @param {string} line
  */
 export const log = (line) => {
@@ -94,7 +103,10 @@ export const log = (line) => {
   logLine(lines > MAX_LINES ? '(further lines of this event are left out)' : line)
 }
 
-/** Runs the task, and discards what it gives to `log`. @type {<Result>(task: () => Result) => Result} */
+/**
+ * Runs the task, and discards what it gives to `log`. @type {<Result>(task: () => Result) =>
+ * Result}
+ */
 export const quietly = (task) => {
   const before = lines
   lines = LAST_LINE

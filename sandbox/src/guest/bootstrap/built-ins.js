@@ -1,4 +1,5 @@
-// Saves the built-ins before the object's code can replace them, and defines the helpers that all parts of the bootstrap (main.js) use.
+// Saves the built-ins before the object's code can replace them, and defines the helpers that all
+// parts of the bootstrap (main.js) use.
 
 export const world = globalThis
 export const { assign, create, defineProperty, freeze, hasOwn, isExtensible, keys } = Object
@@ -18,7 +19,8 @@ const NativeTypeError = TypeError
 
 /**
  * Sets a property without running a setter that the object's code has put on a prototype.
- * @type {<Target>(object: Target, name: PropertyKey, value: unknown, enumerable: boolean, writable: boolean) => Target}
+ * @type {<Target>(object: Target, name: PropertyKey, value: unknown, enumerable: boolean, writable:
+ *   boolean) => Target}
  */
 export const define = (object, name, value, enumerable, writable) =>
   defineProperty(object, name, {
@@ -29,8 +31,8 @@ export const define = (object, name, value, enumerable, writable) =>
     configurable: writable
   })
 
-// Works around a bug: QuickJS's iterator helpers throw when they are closed, unless their source has a `return`. The iterators of arrays, maps and sets
-// have none.
+// Works around a bug: QuickJS's iterator helpers throw when they are closed, unless their source
+// has a `return`. The iterators of arrays, maps and sets have none.
 const bindFunction = Function.prototype.bind
 for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 'take'])) {
   const native = Iterator.prototype[name]

@@ -1,4 +1,5 @@
-// `comet.cached` and `comet.dropCached`, inside the interpreter. The cached values outlive the event only if the host keeps the heap (../../cache/).
+// `comet.cached` and `comet.dropCached`, inside the interpreter. The cached values outlive the
+// event only if the host keeps the heap (../../cache/).
 import { create, Failure, ownKeys } from './built-ins.js'
 import { impure, loading } from './event.js'
 import { exempt } from './host.js'

@@ -1,7 +1,10 @@
-// `comet.get`, `put`, `delete`, `lookup`, and reads of other instances: the calls that a handler awaits. Each call is queued here, inside the interpreter.
-// The host fetches the new calls with `requested`, and later settles their promises with `answer`.
-// `spend` counts a call against the event's limit, `snapshot` fixes its data as it is now, and `announce` gets its id. `pure` code, such as a merge, may
-// not call. `define` and `__proto__: null` keep out the setters that the object's code may have put on prototypes. `self` is the handler's `this`.
+// `comet.get`, `put`, `delete`, `lookup`, and reads of other instances: the calls that a handler
+// awaits. Each call is queued here, inside the interpreter. The host fetches the new calls with
+// `requested`, and later settles their promises with `answer`.
+// `spend` counts a call against the event's limit, `snapshot` fixes its data as it is now, and
+// `announce` gets its id. `pure` code, such as a merge, may not call. `define` and
+// `__proto__: null` keep out the setters that the object's code may have put on prototypes. `self`
+// is the handler's `this`.
 import { snapshot, spend } from './actions.js'
 import { create, define, Failure, isArray, NativeError, NativePromise } from './built-ins.js'
 import { impure, key, pure } from './event.js'
@@ -18,10 +21,16 @@ const NEEDS_NODES = ` takes nodes as an array of at most ${MAX_NODES} ids, or of
 /** @type {object[] | undefined} */
 let requests
 
-/** The resolvers of the pending calls, by their ids. @type {Record<number, { __proto__: null, resolve(value: unknown): void, reject(error: Error): void }>} */
+/**
+ * The resolvers of the pending calls, by their ids. @type {Record<number, { __proto__: null,
+ * resolve(value: unknown): void, reject(error: Error): void }>}
+ */
 const waiting = create(null)
 
-/** @type {(type: string, key: unknown, nodes?: unknown, value?: unknown, payload?: unknown) => Promise<unknown>} */
+/**
+ * @type {(type: string, key: unknown, nodes?: unknown, value?: unknown, payload?: unknown) =>
+ *   Promise<unknown>}
+ */
 const ask = (type, key, nodes, value, payload) => {
   const what = 'comet.' + type + '()'
   if (pure) impure(what)
@@ -44,8 +53,10 @@ const ask = (type, key, nodes, value, payload) => {
 }
 
 /**
- * A put defaults to the object's own key, as in Comet. `ask` finds that case, so a put with a key costs no further instructions.
- * @type {(type: string, first: unknown, second: unknown, third: unknown) => Promise<unknown>} with the arguments of `comet.put`
+ * A put defaults to the object's own key, as in Comet. `ask` finds that case, so a put with a key
+ * costs no further instructions.
+ * @type {(type: string, first: unknown, second: unknown, third: unknown) => Promise<unknown>} with
+ *   the arguments of `comet.put`
  */
 const askWithoutKey = (type, first, second, third) => {
   if (type === 'put' && key !== undefined) {
@@ -98,7 +109,10 @@ export const callMethods = {
   }
 }
 
-/** `comet.object` and `comet.queries`. Only a bundle that asks for them has them (../web/reads.js). @type {Reads | undefined} */
+/**
+ * `comet.object` and `comet.queries`. Only a bundle that asks for them has them
+ * (../web/reads.js). @type {Reads | undefined}
+ */
 export let reads
 
 /** @type {Pick<typeof import('../host.js'), 'provideReads' | 'read'>} */
@@ -115,7 +129,9 @@ export const requested = () => {
   return taken === undefined ? [] : taken
 }
 
-/** @param {{ id: number, ok: boolean, value?: unknown, code?: string, message?: string }[]} results */
+/**
+ * @param {{ id: number, ok: boolean, value?: unknown, code?: string, message?: string }[]} results
+ */
 export const answer = (results) => {
   for (let index = 0; index < results.length; index++) {
     const { id, ok, value, code, message } = results[index]

@@ -1,5 +1,6 @@
-// Defines the globals `local` and `comet`, by which a handler reaches its node. The larger groups of methods have files of their own.
-// `pure` is set where the code must be deterministic, and `impure` throws the error for that (event.js).
+// Defines the globals `local` and `comet`, by which a handler reaches its node. The larger groups
+// of methods have files of their own. `pure` is set where the code must be deterministic, and
+// `impure` throws the error for that (event.js).
 import { act, logLine, spend } from './actions.js'
 import {
   apply,
@@ -31,7 +32,10 @@ const tagOf = /** @type {() => string | undefined} */ (
   getOwnPropertyDescriptor(getPrototypeOf(bytesPrototype), Symbol.toStringTag)?.get
 )
 
-/** @type {<Result>(native: (operands: unknown[]) => [Result] | undefined, what: string, operands: unknown[]) => Result} */
+/**
+ * @type {<Result>(native: (operands: unknown[]) => [Result] | undefined, what: string, operands:
+ *   unknown[]) => Result}
+ */
 const callWithBytes = (native, what, operands) => {
   for (let index = 0; index < operands.length; index++) {
     const operand = operands[index]
@@ -59,8 +63,10 @@ const noReads = () => {
   )
 }
 
-// The symbols are for the code that is bundled with a class (packages/ordered/aso/src/guest). `uncounted` checks arguments on an allowance of its own,
-// `room` reaches a room's connections as rows, and `replaceCaller` hides parts of the caller from a query function. Only some bundles have `reads`.
+// The symbols are for the code that is bundled with a class (packages/ordered/aso/src/guest).
+// `uncounted` checks arguments on an allowance of its own, `room` reaches a room's connections as
+// rows, and `replaceCaller` hides parts of the caller from a query function. Only some bundles have
+// `reads`.
 /** @type {Comet & { __proto__: null }} */
 const api = {
   __proto__: null,
@@ -121,13 +127,15 @@ const api = {
   }
 }
 
-// `id` is not enumerable, because a workflow's `comet` replaces each enumerable member by a function that throws (../workflows/comet.js).
+// `id` is not enumerable, because a workflow's `comet` replaces each enumerable member by a
+// function that throws (../workflows/comet.js).
 defineProperty(api, 'id', {
   __proto__: null,
   get: () => key && apply(slice, key, [apply(indexOf, key, ['/']) + 1])
 })
 
-// Comet's paper uses both names. This one is not enumerable, so that code which lists the members gets what it always has.
+// Comet's paper uses both names. This one is not enumerable, so that code which lists the members
+// gets what it always has.
 defineProperty(api, 'systemTime', { __proto__: null, value: api.getSystemTime })
 
 define(world, 'comet', freeze(api), true, false)

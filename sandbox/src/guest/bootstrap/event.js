@@ -1,4 +1,5 @@
-// Holds the current event inside the interpreter: the object's key, the caller, `local`, and whether the code may use the clock and randomness.
+// Holds the current event inside the interpreter: the object's key, the caller, `local`, and
+// whether the code may use the clock and randomness.
 import { define, Failure, nativeRandom, setPrototypeOf, world } from './built-ins.js'
 import { coordinates, withholdLocal } from './host.js'
 
@@ -18,7 +19,9 @@ let places
 /** @type {(() => void) | undefined} */
 let refusalListener
 
-/** Has the listener called before each further refusal of this event. @param {() => void} listener */
+/**
+ * Has the listener called before each further refusal of this event. @param {() => void} listener
+ */
 export const onRefusal = (listener) => {
   refusalListener = listener
 }
@@ -48,7 +51,8 @@ define(
 )
 
 /**
- * Decoding network coordinates takes longer than a short handler, and few handlers read them. So they are fetched from the host on first use.
+ * Decoding network coordinates takes longer than a short handler, and few handlers read them. So
+ * they are fetched from the host on first use.
  * @param {0 | 1} index 0 for the caller, 1 for the node
  */
 export const coordinatesOf = (index) => {
@@ -66,10 +70,16 @@ export const callerPrototype = {
   }
 }
 
-/** Stands in for a withheld `local` (`Invocation.withholdLocal`). Any use of the proxy looks up a trap on its handler, and that lookup ends the run. */
+/**
+ * Stands in for a withheld `local` (`Invocation.withholdLocal`). Any use of the proxy looks up a
+ * trap on its handler, and that lookup ends the run.
+ */
 export const noLocal = new Proxy({}, new Proxy({}, { __proto__: null, get: withholdLocal }))
 
-/** @param {[local: unknown, first: unknown, second: unknown, pure: Purity, callerAt: number, isLocalWithheld: boolean, key: string]} event */
+/**
+ * @param {[local: unknown, first: unknown, second: unknown, pure: Purity, callerAt: number,
+ *   isLocalWithheld: boolean, key: string]} event
+ */
 export const prepare = (event) => {
   loading = false
   pure = event[3]

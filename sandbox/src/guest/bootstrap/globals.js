@@ -1,5 +1,6 @@
-// Installs the web globals that a script defines, such as `URL` (../../web/globals.ts), and passes that script the services that it may import
-// (../host.d.ts). It also removes the globals that objects must not see.
+// Installs the web globals that a script defines, such as `URL` (../../web/globals.ts), and passes
+// that script the services that it may import (../host.d.ts). It also removes the globals that
+// objects must not see.
 import { aroundCopies, log, quietly, report } from './actions.js'
 import { define, Failure, NativeError, nativeRandom, ownKeys, world } from './built-ins.js'
 import { readServices } from './calls.js'
@@ -21,7 +22,10 @@ for (const name of [
 ])
   Reflect.deleteProperty(world, name)
 
-/** The event's draws of random bytes so far. The host derives each draw from this number and the event's seed. */
+/**
+ * The event's draws of random bytes so far. The host derives each draw from this number and the
+ * event's seed.
+ */
 let draws = 0
 
 const host = /** @type {Services['host']} */ (
@@ -35,7 +39,8 @@ const host = /** @type {Services['host']} */ (
 /** @type {Services['random']} */
 const drawBytes = (what, length) => {
   if (pure) impure(what)
-  // Advances Math.random, because the host concludes from its state that the event's result cannot be cached.
+  // Advances Math.random, because the host concludes from its state that the event's result cannot
+  // be cached.
   nativeRandom()
   return host('random', length, ++draws)
 }
@@ -43,7 +48,10 @@ const drawBytes = (what, length) => {
 /** @type {Services['failure']} */
 const namedError = (name, message) => define(new NativeError(message), 'name', name, false, true)
 
-/** `pure` says that the code must be deterministic (event.js). Scripts ask only about merges and validations, and not about loading. */
+/**
+ * `pure` says that the code must be deterministic (event.js). Scripts ask only about merges and
+ * validations, and not about loading.
+ */
 const isPure = () => pure && !loading
 
 /** @type {Parameters<Services['onLoaded']>[0] | undefined} */
@@ -75,7 +83,8 @@ const services = /** @type {Services} */ ({
 /**
  * Runs one script, before the object's code, and makes each property of its result a global.
  * @param {(services: Services) => Record<PropertyKey, unknown>} install the script
- * @param {number} rules the revision that the object's code declares (packages/dht/model/src/rules.ts).
+ * @param {number} rules the revision that the object's code declares
+ *   (packages/dht/model/src/rules.ts).
  * Scripts import it, so that stored code keeps its behaviour
  */
 export const provide = (install, rules) => {

@@ -1,5 +1,6 @@
-// What the host gives to the bootstrap: its functions (HOST, in ../../machine/bootstrap.ts), and two limits that it enforces too. A function
-// that takes `operands` returns its result in an array, or undefined if it cannot copy them out of the heap.
+// What the host gives to the bootstrap: its functions (HOST, in ../../machine/bootstrap.ts), and
+// two limits that it enforces too. A function that takes `operands` returns its result in an array,
+// or undefined if it cannot copy them out of the heap.
 
 /** The instructions that the handler has left. */
 export function remaining(): number
@@ -21,7 +22,10 @@ export function collate(key: string, a: unknown, b: unknown): number | undefined
 export function note(line: string): void
 /** Copies a value out of the heap, and returns the index of the copy (../../machine/journal.ts). */
 export function copy(boxed: [unknown], name: string, isOfCall: boolean): number
-/** Begins work that has an allowance of its own, 1 for a check and 2 for a load, or ends it with 0 (../../machine/meter.ts). */
+/**
+ * Begins work that has an allowance of its own, 1 for a check and 2 for a load, or ends it with 0
+ * (../../machine/meter.ts).
+ */
 export function exempt(work: 0 | 1 | 2): void
 
 export const MAX_ACTIONS: number

@@ -1,5 +1,6 @@
-// Guards the methods that depend on a locale, such as `toLocaleString`. Without `Intl`, the interpreter's own methods ignore their locales and options, and
-// give roughly English, in UTC. The guards refuse any other locale, so that no result is silently wrong.
+// Guards the methods that depend on a locale, such as `toLocaleString`. Without `Intl`, the
+// interpreter's own methods ignore their locales and options, and give roughly English, in UTC. The
+// guards refuse any other locale, so that no result is silently wrong.
 import {
   apply,
   define,
@@ -18,7 +19,8 @@ import { impure, loading, pure } from './event.js'
 export let hasReadLocales = false
 
 /**
- * Called before each use of `Intl`, and throws in merges and validations. Locale data differs between versions of Node.js, so replicas could disagree.
+ * Called before each use of `Intl`, and throws in merges and validations. Locale data differs
+ * between versions of Node.js, so replicas could disagree.
  * @param {boolean} isReading
  */
 export const needLocales = (isReading) => {
@@ -43,14 +45,20 @@ const checkLocale = (name, locales, options) => {
     )
 }
 
-/** Refuses the four languages with their own rules for letter case. All others convert case alike. @type {Check} */
+/**
+ * Refuses the four languages with their own rules for letter case. All others convert case
+ * alike. @type {Check}
+ */
 const checkCase = (name, locales) => {
   const language = apply(slice, NativeString(locales) + '-', [0, 3])
   if (language === 'tr-' || language === 'az-' || language === 'lt-' || language === 'el-')
     checkLocale(name, locales)
 }
 
-/** @type {<Name extends string>(prototype: Record<Name, () => string>, name: Name, check: Check) => void} */
+/**
+ * @type {<Name extends string>(prototype: Record<Name, () => string>, name: Name, check: Check) =>
+ *   void}
+ */
 const guard = (prototype, name, check) => {
   const native = prototype[name]
   define(

@@ -1,9 +1,13 @@
-// The bootstrap: the first script in every heap. It defines `comet` and `local`, which handlers use, and returns the functions that the host
-// calls (BOOTSTRAP, in ../../machine/bootstrap.ts). Two rules hold for all files of this folder:
+// The bootstrap: the first script in every heap. It defines `comet` and `local`, which handlers
+// use, and returns the functions that the host calls (BOOTSTRAP, in ../../machine/bootstrap.ts).
+// Two rules hold for all files of this folder:
 //
-// 1. They must keep working whatever the object's code does to JSON, Object.prototype, Array.prototype or Symbol.iterator. So their functions look up no
-//    method on a value, destructure and iterate no array, and use only descriptors without a prototype. The top level is exempt: it runs before that code.
-// 2. Handlers pay for the instructions that run here, so an equivalent rewrite can still change their counts.
+// 1. They must keep working whatever the object's code does to JSON, Object.prototype,
+//    Array.prototype or Symbol.iterator. So their functions look up no method on a value,
+//    destructure and iterate no array, and use only descriptors without a prototype. The top level
+//    is exempt: it runs before that code.
+// 2. Handlers pay for the instructions that run here, so an equivalent rewrite can still change
+//    their counts.
 import './comet.js'
 import { actions, forgetActions } from './actions.js'
 import { objectPrototype, world } from './built-ins.js'
@@ -28,7 +32,10 @@ import { hidden, hideAgain, withPrivates } from './privates.js'
 import { answered, forgetAnswer } from './replies.js'
 import { examine } from './values.js'
 
-/** The event's output, apart from the state. A class's hidden record of its migrations is hidden again, after `wrap`. @param {unknown} reply */
+/**
+ * The event's output, apart from the state. A class's hidden record of its migrations is hidden
+ * again, after `wrap`. @param {unknown} reply
+ */
 const collect = (reply) => {
   if (hasProgress) showProgress(false)
   if (hidden !== undefined && (typeof reply === 'object' || answered !== undefined))
@@ -40,8 +47,9 @@ const collect = (reply) => {
 }
 
 /**
- * The state, ready to be serialised, including private fields and the hidden record of a class's migrations (object.js). If the instance has no private
- * fields, its names are checked only in a second call, which the host makes if it finds a `#` among them.
+ * The state, ready to be serialised, including private fields and the hidden record of a class's
+ * migrations (object.js). If the instance has no private fields, its names are checked only in a
+ * second call, which the host makes if it finds a `#` among them.
  * @param {unknown} state @param {boolean} [isFirstCall]
  */
 const wrap = (state, isFirstCall = true) => {

@@ -1,4 +1,5 @@
-// Inside the interpreter: splits the module's default export into data and handlers when the code loads, and turns each event's state into `this`.
+// Inside the interpreter: splits the module's default export into data and handlers when the code
+// loads, and turns each event's state into `this`.
 import {
   apply,
   assign,
@@ -23,7 +24,10 @@ import { declarePrivates, hidden, hidePrivates, PROGRESS, showPrivates } from '.
 
 /** @typedef {Record<PropertyKey, unknown>} Fields */
 
-/** A compiled class names its prototype under this key. The state then inherits from that, and not from the default export's methods. */
+/**
+ * A compiled class names its prototype under this key. The state then inherits from that, and not
+ * from the default export's methods.
+ */
 const PROTOTYPE = /** @type {PropertyKey} */ (Symbol.for('halley.prototype'))
 /** A compiled class has this key if it asks for the stricter rules (see `strict`). */
 const STRICT = /** @type {PropertyKey} */ (Symbol.for('halley.strict'))
@@ -34,22 +38,31 @@ const PRIVATES = /** @type {PropertyKey} */ (Symbol.for('halley.privates'))
 
 /** The prototype of a compiled class. Undefined for any other object. @type {Fields | undefined} */
 export let inherited
-/** Whether the host warns when a stored instance loses methods or private fields, and fails the event on an unhandled rejection. */
+/**
+ * Whether the host warns when a stored instance loses methods or private fields, and fails the
+ * event on an unhandled rejection.
+ */
 export let strict = false
 export let refusesOptions = false
-/** The default export's functions. The state inherits from this object, unless the code is a class. */
+/**
+ * The default export's functions. The state inherits from this object, unless the code is a class.
+ */
 let methods = objectPrototype
 /** The `this` of the handlers. @type {Fields} */
 export let self
-/** If set, each event's state is copied into this object, because variables may point at it (`bind`, `forgetState`). @type {Fields | undefined} */
+/**
+ * If set, each event's state is copied into this object, because variables may point at it (`bind`,
+ * `forgetState`). @type {Fields | undefined}
+ */
 let bound
 /** @type {string | undefined} */
 export let nodeID
 /** @type {string | undefined} */
 export let nodeIP
 
-// `Object.assign(this, changes)` must not let a caller's data replace the methods. So they are read-only, which makes the assignment of a field with the
-// same name fail, and `this` refuses `__proto__`.
+// `Object.assign(this, changes)` must not let a caller's data replace the methods. So they are
+// read-only, which makes the assignment of a field with the same name fail, and `this` refuses
+// `__proto__`.
 const READ_ONLY = { __proto__: null, writable: false }
 const setProto = /** @type {Function} */ (
   getOwnPropertyDescriptor(objectPrototype, '__proto__')?.set
@@ -75,7 +88,10 @@ const protectMethods = (prototype) => {
   }
 }
 
-/** Includes other spellings, such as `OnGet`, so that the node can refuse them in new code. @param {string} name */
+/**
+ * Includes other spellings, such as `OnGet`, so that the node can refuse them in new code. @param
+ * {string} name
+ */
 const mayBeHandler = (name) => {
   const lower = apply(toLowerCase, name, [])
   return (
@@ -86,8 +102,9 @@ const mayBeHandler = (name) => {
 }
 
 /**
- * Splits the default export. Returns `[[data, names of handlers], the default export, ...handlers]`, or `[[an error message]]`.
- * `define(…, true, true)` adds an enumerable and writable property without running a setter (built-ins.js).
+ * Splits the default export. Returns `[[data, names of handlers], the default export,
+ * ...handlers]`, or `[[an error message]]`. `define(…, true, true)` adds an enumerable and writable
+ * property without running a setter (built-ins.js).
  * @param {{ default?: Fields | null }} namespace
  */
 export const adopt = (namespace) => {
@@ -140,7 +157,10 @@ export const adopt = (namespace) => {
   return found
 }
 
-/** Empties the default export so that it can serve as `this`, unless it is a class, frozen or sealed. @param {Fields} object the default export */
+/**
+ * Empties the default export so that it can serve as `this`, unless it is a class, frozen or
+ * sealed. @param {Fields} object the default export
+ */
 export const bind = (object) => {
   if (typeof inherited === 'object') return
   const names = ownKeys(object)
@@ -149,22 +169,29 @@ export const bind = (object) => {
     if (!getOwnPropertyDescriptor(object, names[index])?.configurable) return
   for (let index = 0; index < names.length; index++)
     if (typeof names[index] === 'string') delete object[names[index]]
-  // Without a prototype it has no setters, so none of the object's code runs when it gets the state.
+  // Without a prototype it has no setters, so none of the object's code runs when it gets the
+  // state.
   bound = setPrototypeOf(object, null)
   return bound
 }
 
-/** Whether the state has the field PROGRESS. It is enumerable only while the state is serialised. */
+/**
+ * Whether the state has the field PROGRESS. It is enumerable only while the state is serialised.
+ */
 export let hasProgress = false
 
-/** Shows or hides the field PROGRESS. It keeps its position, so a call that only reads leaves the same bytes. @param {boolean} enumerable */
+/**
+ * Shows or hides the field PROGRESS. It keeps its position, so a call that only reads leaves the
+ * same bytes. @param {boolean} enumerable
+ */
 export const showProgress = (enumerable) => {
   if (hasOwn(self, PROGRESS)) tryToDefine(self, PROGRESS, { __proto__: null, enumerable })
 }
 
 /**
  * Installs an event's state, and returns `this`.
- * @param {[state: Fields, nodeID: string, nodeIP: string]} object @param {boolean} [mayHaveMarks] see `hidePrivates`
+ * @param {[state: Fields, nodeID: string, nodeIP: string]} object @param {boolean} [mayHaveMarks]
+ *   see `hidePrivates`
  */
 export const receive = (object, mayHaveMarks) => {
   self = bound === undefined ? object[0] : assign(bound, object[0])
@@ -177,7 +204,10 @@ export const receive = (object, mayHaveMarks) => {
   return self
 }
 
-/** Lets the adapter of a class work on the stored form of `this`. Returns whether the fields were hidden. @param {boolean} isHidden */
+/**
+ * Lets the adapter of a class work on the stored form of `this`. Returns whether the fields were
+ * hidden. @param {boolean} isHidden
+ */
 export const switchPrivates = (isHidden) => {
   const wasHidden = hidden !== undefined
   showPrivates(self)
@@ -185,7 +215,10 @@ export const switchPrivates = (isHidden) => {
   return wasHidden
 }
 
-/** Empties `this` after an event. Closures in `comet.cached` may refer to it, so it takes the next state too, unless it is frozen or sealed. */
+/**
+ * Empties `this` after an event. Closures in `comet.cached` may refer to it, so it takes the next
+ * state too, unless it is frozen or sealed.
+ */
 export const forgetState = () => {
   const names = ownKeys(self)
   let isReusable = isExtensible(self)

@@ -1,11 +1,12 @@
-// Hides the `#private` fields of a class's instance while its code runs. They are stored as properties whose names begin with `#`, and compiled code
-// reaches them under symbols (packages/ordered/aso/src/guest/privates.js), which no caller can send:
+// Hides the `#private` fields of a class's instance while its code runs. They are stored as
+// properties whose names begin with `#`, and compiled code reaches them under symbols
+// (packages/ordered/aso/src/guest/privates.js), which no caller can send:
 //
 //   stored      { name: 'Ann', '#role': 'guest' }
 //   hidden      { name: 'Ann', '#role': undefined, [Symbol.for('#role')]: 'guest' }       only `name` is enumerable
 //
-// The empty property keeps the field's position, so a call that only reads leaves the same bytes. The host allows few instructions here, so
-// only built-in functions walk through the public fields.
+// The empty property keeps the field's position, so a call that only reads leaves the same bytes.
+// The host allows few instructions here, so only built-in functions walk through the public fields.
 import {
   apply,
   assign,
@@ -27,7 +28,10 @@ import {
 /** The progress of a class's migrations (MIGRATIONS_FIELD in the model), which object.js hides. */
 export const PROGRESS = '#halley:migrations'
 
-/** A state with more names that begin with `#` uses them as data, and could not be read within the host's budget if they were all hidden. */
+/**
+ * A state with more names that begin with `#` uses them as data, and could not be read within the
+ * host's budget if they were all hidden.
+ */
 const MOST_HIDDEN = 256
 
 const { keys: publicNames } = Object
@@ -42,9 +46,15 @@ const EMPTY = {
   configurable: true
 }
 
-/** The private fields that the class declares. Undefined for code that does not use the symbols. @type {string[] | undefined} */
+/**
+ * The private fields that the class declares. Undefined for code that does not use the
+ * symbols. @type {string[] | undefined}
+ */
 let declared
-/** The names of the hidden fields. Undefined while the state has its stored form. @type {string[] | undefined} */
+/**
+ * The names of the hidden fields. Undefined while the state has its stored form. @type {string[] |
+ * undefined}
+ */
 export let hidden
 
 /** @param {string[]} names */
@@ -54,7 +64,10 @@ export const declarePrivates = (names) => {
     define(declared, index, `${names[index]}`, true, true)
 }
 
-/** The enumerable properties whose names begin with `#`, or undefined if there is none. @param {Instance} state */
+/**
+ * The enumerable properties whose names begin with `#`, or undefined if there is none. @param
+ * {Instance} state
+ */
 const markedNames = (state) => {
   const all = '\0' + apply(join, publicNames(state), ['\0']) + '\0'
   /** @type {string[] | undefined} */
@@ -77,7 +90,8 @@ const hideField = (state, name) => {
 
 /**
  * Hides the declared fields, and those that earlier versions of the class have left behind.
- * @param {Instance} state @param {boolean} [mayHaveMarks] false if the host has seen no `#` in the state's names
+ * @param {Instance} state @param {boolean} [mayHaveMarks] false if the host has seen no `#` in the
+ *   state's names
  */
 export const hidePrivates = (state, mayHaveMarks) => {
   hidden = declared
@@ -112,7 +126,8 @@ const refuseName = (name) => {
 }
 
 /**
- * What to serialise as the new state. An object that a handler has returned in place of `this` keeps the private fields of `this`.
+ * What to serialise as the new state. An object that a handler has returned in place of `this`
+ * keeps the private fields of `this`.
  * @param {Instance} state @param {Instance} self @param {string[]} names the hidden fields
  */
 export const withPrivates = (state, self, names) => {
@@ -133,7 +148,10 @@ export const withPrivates = (state, self, names) => {
   return stored
 }
 
-/** Undoes `withPrivates`, because the reply may contain `this`. @param {Instance} self @param {string[]} names */
+/**
+ * Undoes `withPrivates`, because the reply may contain `this`. @param {Instance} self @param
+ * {string[]} names
+ */
 export const hideAgain = (self, names) => {
   for (let index = 0; index < names.length; index++) tryToDefine(self, names[index], EMPTY)
 }

@@ -1,20 +1,29 @@
-// Replies other than a handler's result. `comet.answer` replies to the event's own caller. `comet.reply` replies to a caller that waits, and that is
-// identified by a token, its capability.
+// Replies other than a handler's result. `comet.answer` replies to the event's own caller.
+// `comet.reply` replies to a caller that waits, and that is identified by a token, its capability.
 import { act, snapshot } from './actions.js'
 import { apply, defineProperty, Failure, isArray, slice, startsWith } from './built-ins.js'
 import { impure, pure } from './event.js'
 import { time } from './host.js'
 
-/** Callers that one `comet.replyAll()` may answer. An event's memory limit is reached before this one. */
+/**
+ * Callers that one `comet.replyAll()` may answer. An event's memory limit is reached before this
+ * one.
+ */
 const MAX_CALLERS = 1024
 const NEEDS_CAPABILITIES = `comet.replyAll() needs an array of at most ${MAX_CALLERS} capabilities`
 
-/** A dated capability begins with this prefix, followed by its client's deadline in seconds, as 8 hex digits (packages/dht/model/src/capability.ts). */
+/**
+ * A dated capability begins with this prefix, followed by its client's deadline in seconds, as 8
+ * hex digits (packages/dht/model/src/capability.ts).
+ */
 const DATED = 'da7e'
 /** The clock skew that is allowed between two nodes. */
 const CLOCKS_MS = 60_000
 
-/** The value that the handler has given to `comet.answer`, as a `snapshot` (actions.js). @type {unknown} */
+/**
+ * The value that the handler has given to `comet.answer`, as a `snapshot` (actions.js). @type
+ * {unknown}
+ */
 export let answered
 
 /** Whether the deadline in a dated capability has passed. @param {string} capability */

@@ -1,10 +1,14 @@
-// `comet.rows`, inside the interpreter. Each method forwards to the host, which checks the arguments and has the rows (../../machine/rows.ts).
+// `comet.rows`, inside the interpreter. Each method forwards to the host, which checks the
+// arguments and has the rows (../../machine/rows.ts).
 import { Failure, freeze } from './built-ins.js'
 import { impure, pure } from './event.js'
 import { rows } from './host.js'
 import { inspect } from './values.js'
 
-/** @type {<Result>(operands: [method: string, prefix: string, keyOrRange: unknown, row?: unknown]) => Result} */
+/**
+ * @type {<Result>(operands: [method: string, prefix: string, keyOrRange: unknown, row?: unknown])
+ *   => Result}
+ */
 export const row = (operands) => {
   if (pure) impure('comet.rows')
   const found = rows(operands)

@@ -1,5 +1,6 @@
-// The methods of `comet` that add to the outbox of an ordered object: messages to other objects and to runs of workflows, webhooks, and the requests of
-// `fetch`. Each records an action (actions.js). They throw where the code must be deterministic (`pure`, in event.js).
+// The methods of `comet` that add to the outbox of an ordered object: messages to other objects and
+// to runs of workflows, webhooks, and the requests of `fetch`. Each records an action (actions.js).
+// They throw where the code must be deterministic (`pure`, in event.js).
 import { act, snapshot } from './actions.js'
 import { define, Failure, NativeProxy, objectPrototype, world } from './built-ins.js'
 import { caller, impure, pure } from './event.js'
@@ -10,7 +11,10 @@ export const messageMethods = {
     if (pure) impure('comet.send()')
     if (typeof to !== 'string')
       throw new Failure("comet.send() needs the key of the receiver, such as 'account/bob'")
-    /** Awaiting the receiver, or printing it, must send nothing. @param {object} _ @param {string | symbol} method */
+    /**
+     * Awaiting the receiver, or printing it, must send nothing. @param {object} _ @param {string |
+     * symbol} method
+     */
     const get = (_, method) =>
       typeof method !== 'string' ||
       method === 'then' ||
@@ -20,10 +24,12 @@ export const messageMethods = {
         : (/** @type {unknown[]} */ ...given) => {
             /** @type {object[]} */
             const args = []
-            // Trailing undefined arguments are dropped, because handlers may store the arguments of a message or an answer, and undefined cannot be stored.
+            // Trailing undefined arguments are dropped, because handlers may store the arguments of
+            // a message or an answer, and undefined cannot be stored.
             let length = given.length
             while (length > 0 && given[length - 1] === undefined) length--
-            // Each argument is wrapped as `{ value }`, because an array cannot hold undefined, but a property can be absent.
+            // Each argument is wrapped as `{ value }`, because an array cannot hold undefined, but
+            // a property can be absent.
             for (let index = 0; index < length; index++)
               define(
                 args,
@@ -93,7 +99,8 @@ export const httpMethods = {
       __proto__: null,
       type: 'request',
       options: snapshot({ url, method, headers, key, context }, 'the request'),
-      // The body is copied in two pieces, because a whole one may be a few bytes too large for one copy.
+      // The body is copied in two pieces, because a whole one may be a few bytes too large for one
+      // copy.
       body: body && [
         snapshot(body.slice(0, 1024), 'the body'),
         snapshot(body.slice(1024), 'the body')

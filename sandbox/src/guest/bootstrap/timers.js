@@ -1,4 +1,5 @@
-// `comet.setTimer` and `comet.clearTimer`, which record actions (actions.js). Only the types of the arguments are checked here; the node parses the times.
+// `comet.setTimer` and `comet.clearTimer`, which record actions (actions.js). Only the types of the
+// arguments are checked here; the node parses the times.
 import { act, MAX_CHARACTERS, withdraw } from './actions.js'
 import { apply, Failure, inherits, slice, toWellFormed, tryToDefine, world } from './built-ins.js'
 import { impure, onRefusal, pure } from './event.js'
@@ -18,9 +19,9 @@ const momentOf = (date) => {
 }
 
 /**
- * Of the code that must be pure, only a merge may use timers. A stored merge may catch the error of a helper
- * that clears a timer and then sets it from the clock. That helper fails halfway, and must neither leave the
- * timer cleared nor end the merge.
+ * Of the code that must be pure, only a merge may use timers. A stored merge may catch the error of
+ * a helper that clears a timer and then sets it from the clock. That helper fails halfway, and must
+ * neither leave the timer cleared nor end the merge.
  * @param {string} call
  */
 const beginPure = (call) => {
@@ -30,7 +31,10 @@ const beginPure = (call) => {
   tryToDefine(NativeDate, 'now', { __proto__: null, value: () => impure('Date.now()') })
 }
 
-/** A merge has no clock, so it can set a timer only for an absolute time. @param {{ at?: unknown } | undefined} options */
+/**
+ * A merge has no clock, so it can set a timer only for an absolute time. @param {{ at?: unknown } |
+ * undefined} options
+ */
 const checkPure = (options) => {
   beginPure('comet.setTimer()')
   if (options?.at === undefined) impure('comet.setTimer() without { at }')

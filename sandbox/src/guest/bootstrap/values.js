@@ -1,5 +1,6 @@
-// Explains why something is not a value, that is, cannot be stored or sent. The host's serialiser only says that it has failed, so this code then looks for
-// the part at fault. It reads descriptors, and so runs none of the object's getters.
+// Explains why something is not a value, that is, cannot be stored or sent. The host's serialiser
+// only says that it has failed, so this code then looks for the part at fault. It reads
+// descriptors, and so runs none of the object's getters.
 import {
   apply,
   bytesPrototype,

@@ -1,5 +1,5 @@
-// Checks the declaration of an object's crdt fields as a whole. Only there do the fields have names,
-// which the messages need.
+// Checks the declaration of an object's crdt fields as a whole. Only there do the fields have
+// names, which the messages need.
 /** @import { FieldDeclaration } from '../host.js' */
 import { isImplicit, isPlain } from './types.js'
 

@@ -1,9 +1,13 @@
-// Fields that merge by themselves (docs/build/objects/crdt.md). This script defines their types. If the object uses them, the script replaces them by
-// their initial values once the module has loaded, and wraps the handlers. The node does the merging, and learns what it needs from an action:
+// Fields that merge by themselves (docs/build/objects/crdt.md). This script defines their types. If
+// the object uses them, the script replaces them by their initial values once the module has
+// loaded, and wraps the handlers. The node does the merging, and learns what it needs from an
+// action:
 //
-//   { type: 'crdt', declaration }   from each event that creates or upgrades the state, with `missingType` if new
-//                                   code with this declaration is refused (checks.js)
-//   { type: 'crdt', written }       from any other event that has written a watched part (watching.js)
+//   { type: 'crdt', declaration }   from each event that creates or upgrades the state, with
+//                                   `missingType` if new code with this declaration is refused
+//                                   (checks.js)
+//   { type: 'crdt', written }       from any other event that has written a watched part
+//                                   (watching.js)
 //   { type: 'crdt', isDefault }     from a merge, if the author has written no onMerge
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 import { aroundCopies, onLoaded, report } from '../host.js'
@@ -11,10 +15,16 @@ import { checkRenames, missingTypeIn } from './checks.js'
 import { constructField, crdtTypes, hasTypes, readField } from './types.js'
 import { beginWatching, endWatching, refuseProperties, whileUnwatched } from './watching.js'
 
-/** The key of the types in `globalThis`, and of the initialisers of its typed fields in a compiled class (packages/ordered/aso/src/guest/crdt.js). */
+/**
+ * The key of the types in `globalThis`, and of the initialisers of its typed fields in a compiled
+ * class (packages/ordered/aso/src/guest/crdt.js).
+ */
 const CRDT_KEY = Symbol.for('halley.crdt')
 
-/** A handler of this name marks the code as having such fields (packages/dht/model/src/crdt/declaration.ts). */
+/**
+ * A handler of this name marks the code as having such fields
+ * (packages/dht/model/src/crdt/declaration.ts).
+ */
 const CRDT_MARK = 'on(crdt)'
 
 /** The key of a compiled class's prototype. */
@@ -77,7 +87,10 @@ const takeFields = (object) => {
 const dataNamesOf = (object) =>
   Object.keys(object).filter((name) => typeof object[name] !== 'function')
 
-/** A class without an onMerge gets an empty one, which unlike a method is read-only (aso/src/guest/crdt.js). @param {Fields} object */
+/**
+ * A class without an onMerge gets an empty one, which unlike a method is read-only
+ * (aso/src/guest/crdt.js). @param {Fields} object
+ */
 const hasOwnMerge = (object) => {
   const method = Object.getOwnPropertyDescriptor(object[PROTOTYPE] ?? {}, 'onMerge')
   return object.onMerge !== undefined && method?.writable !== false

@@ -1,5 +1,5 @@
-// The functions of the global `crdt`, by which an object gives types to its fields, and the declaration that they make together
-// (packages/dht/model/src/crdt/declaration.ts).
+// The functions of the global `crdt`, by which an object gives types to its fields, and the
+// declaration that they make together (packages/dht/model/src/crdt/declaration.ts).
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 import { isLoading } from '../host.js'
 
@@ -23,13 +23,19 @@ export let hasTypes = false
 /** Whether a class is computing the initial value of a field. */
 let isConstructing = false
 
-/** The `latest` types of values that have none of their own. A mark in them would be stored. @type {Set<FieldDeclaration>} */
+/**
+ * The `latest` types of values that have none of their own. A mark in them would be stored. @type
+ * {Set<FieldDeclaration>}
+ */
 const implicit = new Set()
 
 /** @param {FieldDeclaration} declaration */
 export const isImplicit = (declaration) => implicit.has(declaration)
 
-/** @param {FieldDeclaration} declaration @param {unknown} initial @param {string} name of the function */
+/**
+ * @param {FieldDeclaration} declaration @param {unknown} initial @param {string} name of the
+ *   function
+ */
 const typed = (declaration, initial, name = declaration.type) => {
   if (!isLoading() && !isConstructing)
     throw new TypeError(
@@ -64,7 +70,8 @@ const withoutTypes = (value) => {
 
 /**
  * The declaration and the initial value of a part of the state.
- * @param {unknown} part @param {boolean} isRecord whether a plain object merges field by field even if it has no types in it
+ * @param {unknown} part @param {boolean} isRecord whether a plain object merges field by field even
+ *   if it has no types in it
  * @returns {[FieldDeclaration, unknown]}
  */
 const readPart = (part, isRecord) => {
@@ -82,7 +89,10 @@ const readPart = (part, isRecord) => {
   return [{ type: 'record', fields }, initial]
 }
 
-/** The declaration and the initial value of a field of the state. Undefined if it has no type. @param {unknown} field */
+/**
+ * The declaration and the initial value of a field of the state. Undefined if it has no
+ * type. @param {unknown} field
+ */
 export const readField = (field) => (containsType(field) ? readPart(field, false) : undefined)
 
 /** The initial value of a class's field, for a new instance. @param {() => unknown} initialiser */

@@ -1,13 +1,17 @@
-// Notes the writes of a handler that may leave no difference in the state: adding an element that a set has, or assigning the value that a field has. They
-// still beat a concurrent removal or an earlier assignment. The node finds all other writes by comparing the states (packages/dht/model/src/crdt/changes.ts).
+// Notes the writes of a handler that may leave no difference in the state: adding an element that a
+// set has, or assigning the value that a field has. They still beat a concurrent removal or an
+// earlier assignment. The node finds all other writes by comparing the states
+// (packages/dht/model/src/crdt/changes.ts).
 //
-// The state stays plain data. A Set or a Map gets methods of its own, which are not stored. A `latest` field becomes an accessor, until data leaves the heap.
-// An entry of a map is watched only once the handler gets it by its key, so a large map costs no more than a small one.
+// The state stays plain data. A Set or a Map gets methods of its own, which are not stored. A
+// `latest` field becomes an accessor, until data leaves the heap. An entry of a map is watched only
+// once the handler gets it by its key, so a large map costs no more than a small one.
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 
 /**
  * A container in the state, and the keys that were written in it.
- * @typedef {{ parent: Watch | undefined, key: unknown, declaration: FieldDeclaration, keys: unknown[] | undefined }} Watch
+ * @typedef {{ parent: Watch | undefined, key: unknown, declaration: FieldDeclaration, keys:
+ *   unknown[] | undefined }} Watch
  */
 
 const { defineProperty } = Object
@@ -18,7 +22,10 @@ const { get: getFromMap, set: setInMap } = Map.prototype
 let watches = new Map()
 /** The containers with written keys. @type {Watch[]} */
 let written = []
-/** The fields that are accessors. @type {[record: Fields, key: string, watch: Watch, name: string][]} */
+/**
+ * The fields that are accessors. @type {[record: Fields, key: string, watch: Watch, name:
+ * string][]}
+ */
 let trapped = []
 
 /** @param {Watch | undefined} watch @param {unknown} key */
@@ -108,7 +115,9 @@ const untrap = () => {
   return fields
 }
 
-/** Runs a task that needs the state as plain data. @type {<Result>(task: () => Result) => Result} */
+/**
+ * Runs a task that needs the state as plain data. @type {<Result>(task: () => Result) => Result}
+ */
 export const whileUnwatched = (task) => {
   const fields = untrap()
   const result = task()
@@ -124,8 +133,8 @@ export const beginWatching = (state, declaration) => watch(state, declaration)
 const pathOf = ({ parent, key }) => (parent === undefined ? [] : [...pathOf(parent), key])
 
 /**
- * Refuses `this.items[key] = value` on a Map or a Set, because the property would not be stored. Code that has kept a plain object or an array in the
- * field before makes this mistake easily.
+ * Refuses `this.items[key] = value` on a Map or a Set, because the property would not be stored.
+ * Code that has kept a plain object or an array in the field before makes this mistake easily.
  * @param {Fields} state @param {FieldDeclaration} declaration
  */
 export const refuseProperties = (state, declaration) => {

@@ -1,10 +1,13 @@
 // Races and cancellation for the runs of workflows that follow the rules of release 0.3.0
-// (../workflows/policy.js). Their stored journals depend on the order and number of promise jobs here.
+// (../workflows/policy.js). Their stored journals depend on the order and number of promise jobs
+// here.
 //
 //   Turns    a generator of tasks. After each task, the function runs until it waits again
 //            (../workflows/inputs.js)
-//   waiters  how many await a sleep or a `receive`. With 0 it has lost a race, and is no longer "attended"
-//   told     of a function that has got the error RUN_CANCELLED. It may then begin calls and requests again, to clean up, but no waits
+//   waiters  how many await a sleep or a `receive`. With 0 it has lost a race, and is no longer
+//            "attended"
+//   told     of a function that has got the error RUN_CANCELLED. It may then begin calls and
+//            requests again, to clean up, but no waits
 /** @import { Cancel } from '../workflows/formats.js' */
 /** @import { Turns } from '../workflows/inputs.js' */
 /** @import { Policy } from '../workflows/policy.js' */
@@ -15,7 +18,10 @@ import { conclude, isAttended, NativePromise, pending, then } from '../workflows
 import { fireTimers } from '../workflows/timers.js'
 import { noteAdmitted, refusalOf } from '../workflows/undone.js'
 
-/** The digests of the requests that the cancellation has ended. Nothing may repeat them. @type {Set<string>} */
+/**
+ * The digests of the requests that the cancellation has ended. Nothing may repeat them. @type
+ * {Set<string>}
+ */
 const interrupted = new Set()
 
 /** Whether the function has yet to be told of the cancellation, because it was awaiting no step. */
@@ -29,7 +35,9 @@ const attend = (step, change) => {
   if (step !== undefined) step.waiters = (step.waiters ?? 0) + change
 }
 
-/** The promise of a sleep or a `receive`. It counts who waits for it. @extends {Promise<unknown>} */
+/**
+ * The promise of a sleep or a `receive`. It counts who waits for it. @extends {Promise<unknown>}
+ */
 class Wait extends Promise {
   /** @override */
   static get [Symbol.species]() {
@@ -43,7 +51,8 @@ class Wait extends Promise {
   }
 }
 
-// Wraps `Promise.race` and `Promise.any`, so that a decided race stops counting as a waiter. This file also loads under later rules, and must not then.
+// Wraps `Promise.race` and `Promise.any`, so that a decided race stops counting as a waiter. This
+// file also loads under later rules, and must not then.
 for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
   /** @type {(items: unknown[]) => Promise<unknown>} */
   const native = Promise[name]

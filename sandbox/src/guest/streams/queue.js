@@ -1,8 +1,12 @@
-// The state of a ReadableStream (readable.js): its chunks, the reads that wait, and when its source is pulled.
+// The state of a ReadableStream (readable.js): its chunks, the reads that wait, and when its source
+// is pulled.
 /** @import { Read, Source, SourceController } from './types.js' */
 import { deferred } from './parts.js'
 
-/** An array's `shift` moves all other items, so draining a long queue, such as the lines of a body, would take quadratic time. */
+/**
+ * An array's `shift` moves all other items, so draining a long queue, such as the lines of a body,
+ * would take quadratic time.
+ */
 class Fifo {
   length = 0
   /** @type {unknown[]} */
@@ -37,7 +41,9 @@ export class Queue {
   /** @type {unknown} */
   #error
   #isClosing = false
-  /** Whether the source's `start` or `pull` is pending. A pull that is wanted meanwhile follows it. */
+  /**
+   * Whether the source's `start` or `pull` is pending. A pull that is wanted meanwhile follows it.
+   */
   #isPulling = true
   #pullsAgain = false
 

@@ -143,7 +143,10 @@ export class ReadableStream {
     }
     return [branch(0), branch(1)]
   }
-  /** @param {{ readable: ReadableStream, writable: WritableStream }} pair @param {PipeOptions} [options] */
+  /**
+   * @param {{ readable: ReadableStream, writable: WritableStream }} pair @param {PipeOptions}
+   *   [options]
+   */
   pipeThrough({ readable, writable }, options) {
     if (this.locked || writable.locked) throw locked()
     this.pipeTo(writable, options).catch(ignore)

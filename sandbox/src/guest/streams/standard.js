@@ -1,7 +1,9 @@
-// Adapts the standard streams of `web-streams-polyfill` to the other scripts and to existing programs. They are already globals (../../web/globals.ts).
+// Adapts the standard streams of `web-streams-polyfill` to the other scripts and to existing
+// programs. They are already globals (../../web/globals.ts).
 import { share } from '../host.js'
 
-// The library keeps its state in public fields, with cycles. `JSON.stringify` should give `{}` for a stream, as in a browser.
+// The library keeps its state in public fields, with cycles. `JSON.stringify` should give `{}` for
+// a stream, as in a browser.
 for (const { prototype } of [ReadableStream, WritableStream, TransformStream])
   Object.defineProperty(prototype, 'toJSON', {
     value: () => ({}),

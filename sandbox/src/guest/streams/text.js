@@ -1,11 +1,13 @@
-// `TextDecoderStream` and `TextEncoderStream`, on the small streams (first.js) or the standard ones. They need `TextDecoder` and `TextEncoder`.
+// `TextDecoderStream` and `TextEncoderStream`, on the small streams (first.js) or the standard
+// ones. They need `TextDecoder` and `TextEncoder`.
 /** @import { TransformController, Transformer } from './types.js' */
 import { rules } from '../host.js'
 
 /** @typedef {(chunk: unknown, hasMore: boolean) => string | Uint8Array} Convert */
 
 /**
- * A transformer that passes on what `convert` makes of each chunk, and of the end, unless that is empty.
+ * A transformer that passes on what `convert` makes of each chunk, and of the end, unless that is
+ * empty.
  * @param {Convert} convert @returns {Transformer}
  */
 const converting = (convert) => {
@@ -21,7 +23,8 @@ class TextDecoderStream extends TransformStream {
   /** @param {string} [label] @param {object} [options] */
   constructor(label, options) {
     const decoder = new TextDecoder(label, options)
-    // The decoder takes undefined for no bytes, and refuses null. Only revision 1 allows an undefined chunk.
+    // The decoder takes undefined for no bytes, and refuses null. Only revision 1 allows an
+    // undefined chunk.
     const missing = rules > 1 ? null : undefined
     super(
       converting((chunk = missing, stream) =>

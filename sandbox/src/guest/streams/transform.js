@@ -1,11 +1,16 @@
 // `TransformStream`, in Halley's own small implementation of web streams (first.js).
-/** @import { SinkController, Source, SourceController, Strategy, TransformController, Transformer } from './types.js' */
+/**
+ * @import { SinkController, Source, SourceController, Strategy, TransformController, Transformer }
+ *   from './types.js'
+ */
 import { deferred } from './parts.js'
 import { ReadableStream } from './readable.js'
 import { WritableStream } from './writable.js'
 
 export class TransformStream {
-  /** @param {Transformer} [transformer] @param {Strategy} [_] @param {Strategy} [readableStrategy] */
+  /**
+   * @param {Transformer} [transformer] @param {Strategy} [_] @param {Strategy} [readableStrategy]
+   */
   constructor(transformer, _, readableStrategy) {
     const own = transformer ?? {}
     /** @type {SourceController} */

@@ -1,4 +1,5 @@
-// What code gives to a stream, and what it gets back. This is the part of the standard that both kinds of streams have.
+// What code gives to a stream, and what it gets back. This is the part of the standard that both
+// kinds of streams have.
 
 declare global {
   var ReadableStream: typeof import('./readable.js').ReadableStream

@@ -1,4 +1,5 @@
-// `WritableStream`, in Halley's own small implementation of web streams (first.js). Its writer never reports that the sink is full.
+// `WritableStream`, in Halley's own small implementation of web streams (first.js). Its writer
+// never reports that the sink is full.
 /** @import { Sink, SinkController } from './types.js' */
 import { deferred, locked } from './parts.js'
 

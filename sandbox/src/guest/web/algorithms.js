@@ -1,4 +1,5 @@
-// The algorithms of `crypto.subtle` (subtle.js): checks their names and parameters, and asks the host to compute them.
+// The algorithms of `crypto.subtle` (subtle.js): checks their names and parameters, and asks the
+// host to compute them.
 /** @import { Algorithm, KeyAlgorithm, SubtleResults } from './subtle-types.js' */
 import { DOMException, failure, host } from '../host.js'
 
@@ -21,7 +22,10 @@ export const HASHES = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']
 export const FORMATS = ['raw', 'spki', 'pkcs8', 'jwk']
 export const AES_BITS = [128, 192, 256]
 
-/** False under revision 1 of the rules, which lacks DOMException. Some errors then have other classes. */
+/**
+ * False under revision 1 of the rules, which lacks DOMException. Some errors then have other
+ * classes.
+ */
 export const isStandard = DOMException !== undefined
 
 /** @param {string[]} known @param {unknown} given */
@@ -51,7 +55,10 @@ export const nameOf = (algorithm, known) => {
 /** @param {Algorithm | KeyAlgorithm} algorithm */
 export const hashOf = ({ hash }) => nameOf(hash, HASHES)
 
-/** The bytes of a buffer or a view. They are copied, because a view would take its whole buffer to the host. @param {unknown} data */
+/**
+ * The bytes of a buffer or a view. They are copied, because a view would take its whole buffer to
+ * the host. @param {unknown} data
+ */
 export const bytesOf = (data) => {
   if (ArrayBuffer.isView(data))
     return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
@@ -67,7 +74,10 @@ export const integer = (value, name) => {
   throw new TypeError(name + ' must be a whole number')
 }
 
-/** @type {<Name extends keyof SubtleResults>(operation: Name, request: object) => SubtleResults[Name]} */
+/**
+ * @type {<Name extends keyof SubtleResults>(operation: Name, request: object) =>
+ *   SubtleResults[Name]}
+ */
 export const ask = (operation, request) => {
   const { value, error, message, isOfLibrary } = host('subtle', operation, request)
   if (error === undefined) return value
@@ -75,5 +85,8 @@ export const ask = (operation, request) => {
   throw error === 'TypeError' ? new TypeError(message) : failure(error, message)
 }
 
-/** @param {'digest' | 'export' | 'sign' | 'encrypt' | 'decrypt' | 'derive'} operation @param {object} request */
+/**
+ * @param {'digest' | 'export' | 'sign' | 'encrypt' | 'decrypt' | 'derive'} operation @param
+ *   {object} request
+ */
 export const bufferOf = (operation, request) => ask(operation, request).slice().buffer

@@ -1,4 +1,5 @@
-// `Blob`, `File` and `FormData` for code in the sandbox. They need the scripts for streams and encodings.
+// `Blob`, `File` and `FormData` for code in the sandbox. They need the scripts for streams and
+// encodings.
 /** @import { ParsedFile, ParsedForm } from '../host.js' */
 import { streams } from '../host.js'
 
@@ -56,7 +57,10 @@ export class Blob {
 export class File extends Blob {
   #name
   #lastModified
-  /** @param {Iterable<unknown>} parts @param {unknown} name @param {{ type?: unknown, lastModified?: unknown }} [options] */
+  /**
+   * @param {Iterable<unknown>} parts @param {unknown} name @param {{ type?: unknown, lastModified?:
+   *   unknown }} [options]
+   */
   constructor(parts, name, options) {
     if (name === undefined) throw new TypeError('a File needs a name')
     super(parts, options)
@@ -71,7 +75,10 @@ export class File extends Blob {
   }
 }
 
-/** @param {unknown} name @param {unknown} value @param {unknown} filename @returns {[string, string | File]} */
+/**
+ * @param {unknown} name @param {unknown} value @param {unknown} filename @returns {[string, string
+ *   | File]}
+ */
 const entryOf = (name, value, filename) => {
   const key = `${name}`.toWellFormed()
   if (!(value instanceof Blob)) {
@@ -82,7 +89,8 @@ const entryOf = (name, value, filename) => {
   return [key, isKept ? value : new File([value], filename ?? 'blob', value)]
 }
 
-// Names and values are separate lists, so that finding a name takes no instructions for the other fields.
+// Names and values are separate lists, so that finding a name takes no instructions for the other
+// fields.
 export class FormData {
   /** @type {string[]} */
   #names = []
@@ -91,7 +99,8 @@ export class FormData {
   /** @type {((file: ParsedFile) => File) | undefined} */
   #fileOf
   /**
-   * For forms.js. A value that is an array describes a file, which `fileOf` makes when code first asks for it.
+   * For forms.js. A value that is an array describes a file, which `fileOf` makes when code first
+   * asks for it.
    * @param {ParsedForm} parsed @param {(file: ParsedFile) => File} [fileOf]
    */
   static [PARSED]([names, values], fileOf) {

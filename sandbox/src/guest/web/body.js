@@ -27,7 +27,8 @@ const extract = (body) => {
 }
 
 /**
- * Takes the content out of a request or a response, whose body then counts as used. With `isCopy` it returns a copy instead.
+ * Takes the content out of a request or a response, whose body then counts as used. With `isCopy`
+ * it returns a copy instead.
  * @type {(body: Body, isCopy: boolean) => Content}
  */
 export let take

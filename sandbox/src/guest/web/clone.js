@@ -3,7 +3,10 @@ import { DOMException, failure } from '../host.js'
 
 /** @typedef {object & { [Symbol.toStringTag]?: string }} Tagged */
 /** @typedef {Record<string, unknown>} Fields */
-/** @typedef {Map<object, object>} Copies the copy of each object so far, so that shared parts and cycles stay so */
+/**
+ * @typedef {Map<object, object>} Copies the copy of each object so far, so that shared parts and
+ *   cycles stay so
+ */
 
 /** @type {Record<string, (new (message: string) => Error) | null>} */
 const ERRORS = {

@@ -1,13 +1,19 @@
 // `console`, which formats values much as Node.js does and writes to the event's log.
 import { log } from '../host.js'
 
-/** @typedef {string | number | bigint | boolean | symbol | null | undefined | Function | Error | ShownObject} Shown any value */
+/**
+ * @typedef {string | number | bigint | boolean | symbol | null | undefined | Function | Error |
+ *   ShownObject} Shown any value
+ */
 /** @typedef {{ [Symbol.toStringTag]?: string, [key: string]: Shown }} ShownObject */
 
 /** @param {string} text */
 const quoted = (text) => "'" + JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"') + "'"
 
-/** @type {<Item>(open: string, items: Item[], size: number, show: (item: Item) => string, close: string) => string} */
+/**
+ * @type {<Item>(open: string, items: Item[], size: number, show: (item: Item) => string, close:
+ *   string) => string}
+ */
 const listed = (open, items, size, show, close) => {
   const shown = items.slice(0, 50).map(show)
   if (size > 50) shown.push('… ' + (size - 50) + ' more')

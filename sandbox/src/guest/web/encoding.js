@@ -1,4 +1,5 @@
-// `TextEncoder` and `TextDecoder` for code in the sandbox. The host converts (../../web/operations.ts).
+// `TextEncoder` and `TextDecoder` for code in the sandbox. The host converts
+// (../../web/operations.ts).
 import { host } from '../host.js'
 
 export class TextEncoder {

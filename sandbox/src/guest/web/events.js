@@ -1,6 +1,8 @@
 // `EventTarget`, `Event` and `AbortController`. There is no tree for an event to travel through.
-// Once all listeners have run, the first exception among them goes to the code that dispatched the event, so that it fails the call instead of being lost.
-// A workflow is no transaction, so its engine reports exceptions instead, as the standard says. Bundles without `followsDom` (dom.js) stop at the first.
+// Once all listeners have run, the first exception among them goes to the code that dispatched the
+// event, so that it fails the call instead of being lost. A workflow is no transaction, so its
+// engine reports exceptions instead, as the standard says. Bundles without `followsDom` (dom.js)
+// stop at the first.
 import { failure, followsDom, share } from '../host.js'
 
 /** @typedef {{ bubbles?: unknown, cancelable?: unknown, detail?: unknown }} EventOptions */
@@ -55,9 +57,15 @@ const report = (errors) => {
 }
 
 class EventTarget {
-  /** For each type, its listeners and their options. @type {Map<string, Map<Listener, { once?: boolean, signal?: AbortSignal }>>} */
+  /**
+   * For each type, its listeners and their options. @type {Map<string, Map<Listener, { once?:
+   * boolean, signal?: AbortSignal }>>}
+   */
   #listeners = new Map()
-  /** @param {string} type @param {Listener} listener @param {{ once?: boolean, signal?: AbortSignal }} [options] */
+  /**
+   * @param {string} type @param {Listener} listener @param {{ once?: boolean, signal?: AbortSignal
+   *   }} [options]
+   */
   addEventListener(type, listener, options) {
     const { once, signal } = options ?? {}
     if (!listener || signal?.aborted) return
@@ -102,7 +110,10 @@ class EventTarget {
   }
 }
 
-/** For each signal from `AbortSignal.any`, the original signals that it follows. @type {WeakMap<AbortSignal, Set<AbortSignal>>} */
+/**
+ * For each signal from `AbortSignal.any`, the original signals that it follows. @type
+ * {WeakMap<AbortSignal, Set<AbortSignal>>}
+ */
 const sources = new WeakMap()
 /** The reverse, in the order of their creation. @type {WeakMap<AbortSignal, Set<AbortSignal>>} */
 const dependents = new WeakMap()
@@ -122,7 +133,10 @@ const markAborted = (signal, reason, notice) => {
   }
 }
 
-/** All dependent signals are aborted before the first listener runs. @param {AbortSignal} signal @param {unknown} given @param {Notice} [notice] */
+/**
+ * All dependent signals are aborted before the first listener runs. @param {AbortSignal}
+ * signal @param {unknown} given @param {Notice} [notice]
+ */
 const abort = (signal, given, notice) => {
   if (signal.aborted) return signal
   const reason = given === undefined ? failure('AbortError', 'This operation was aborted') : given
@@ -152,7 +166,8 @@ export class AbortSignal extends EventTarget {
   static abort(reason) {
     return abort(new AbortSignal(), reason)
   }
-  // The clock stands still during a call, so this signal never aborts. Workflows add the timer (../workflows/timers.js).
+  // The clock stands still during a call, so this signal never aborts. Workflows add the timer
+  // (../workflows/timers.js).
   /** @param {number} ms */
   static timeout(ms) {
     if (followsDom && !(+ms > -1 && +ms <= Number.MAX_SAFE_INTEGER))

@@ -1,7 +1,11 @@
-// `DOMException`, as Web IDL defines it. The later scripts throw it through `failure`, and scope.js makes it a global.
+// `DOMException`, as Web IDL defines it. The later scripts throw it through `failure`, and scope.js
+// makes it a global.
 import { share } from '../host.js'
 
-/** The numeric codes, from 1 on: the constant of each, and the name of its exception, if that is in use. */
+/**
+ * The numeric codes, from 1 on: the constant of each, and the name of its exception, if that is in
+ * use.
+ */
 const CODES = [
   ['INDEX_SIZE_ERR', 'IndexSizeError'],
   ['DOMSTRING_SIZE_ERR'],
@@ -43,9 +47,10 @@ const attributesOf = (exception) => {
 }
 
 /**
- * The standard's attributes are read-only, but stored code assigns to those of caught errors, and of its own
- * subclasses.
- * @template {object} Exception @param {Exception} exception @param {readonly (typeof ATTRIBUTES)[number][]} names
+ * The standard's attributes are read-only, but stored code assigns to those of caught errors, and
+ * of its own subclasses.
+ * @template {object} Exception @param {Exception} exception @param {readonly (typeof
+ *   ATTRIBUTES)[number][]} names
  */
 const makeWritable = (exception, names) => {
   for (const name of names)
@@ -58,7 +63,10 @@ const makeWritable = (exception, names) => {
 }
 
 class DOMException {
-  /** @param {string | { name?: string, cause?: unknown }} options the name, or an object as in Node.js */
+  /**
+   * @param {string | { name?: string, cause?: unknown }} options the name, or an object as in
+   *   Node.js
+   */
   constructor(message = '', options = 'Error') {
     const hasOptions = typeof options === 'object' && options !== null
     const name = `${hasOptions ? (options.name ?? 'Error') : options}`

@@ -1,6 +1,8 @@
-// `fetch`, for workflows. It needs http.js, and the function `halley.fetch` of the workflow engine, which performs the request as a step.
+// `fetch`, for workflows. It needs http.js, and the function `halley.fetch` of the workflow engine,
+// which performs the request as a step.
 //
-// The node refuses a request that exceeds a limit by failing the whole event. So the limits are checked here first, where code can catch the error.
+// The node refuses a request that exceeds a limit by failing the whole event. So the limits are
+// checked here first, where code can catch the error.
 /** @import { SourceController } from '../streams/types.js' */
 /** @import { RequestOptions } from './http.js' */
 
@@ -9,7 +11,10 @@
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']
 const [BODY_BYTES, HEADERS_BYTES, URL_CHARACTERS] = [1024 * 1024, 32 * 1024, 8192]
 
-/** As in Node.js, this is a TypeError whose cause has a code. SDKs look for these. @param {CodedFailure} failure */
+/**
+ * As in Node.js, this is a TypeError whose cause has a code. SDKs look for these. @param
+ * {CodedFailure} failure
+ */
 const failed = ({ code, message }) =>
   Object.assign(
     new TypeError(`fetch failed: ${message}`, {
@@ -47,7 +52,10 @@ const optionsOf = async (request) => {
   return { url, method, headers, ...(body.length > 0 && { body }) }
 }
 
-/** The stream of a response's body. Bytes that have arrived are read before a later error, however late code begins to read. @param {() => void} stop */
+/**
+ * The stream of a response's body. Bytes that have arrived are read before a later error, however
+ * late code begins to read. @param {() => void} stop
+ */
 const streamOf = (stop) => {
   /** @type {Part[]} */
   const parts = []

@@ -15,7 +15,8 @@ const quoted = (text) => `"${text.replace(/[\n\r"]/g, (one) => ESCAPES[one])}"`
 const withCrlf = (text) => text.replace(/\r\n?|\n/g, '\r\n')
 
 /**
- * The boundary derives from the content, so a replay makes the same bytes, and no content contains it.
+ * The boundary derives from the content, so a replay makes the same bytes, and no content contains
+ * it.
  * @param {FormData} form @returns {[Uint8Array, string]}
  */
 export const multipart = (form) => {

@@ -1,4 +1,5 @@
-// The web globals that one script defines and another uses. They exist only for code that needs them (../../web/globals.ts).
+// The web globals that one script defines and another uses. They exist only for code that needs
+// them (../../web/globals.ts).
 import type * as blob from './blob.js'
 import type * as encoding from './encoding.js'
 import type * as events from './events.js'

@@ -1,12 +1,18 @@
-// `Headers`, `Request` and `Response`, for a workflow's `fetch` and for a class that answers HTTP. They need blob.js and events.js.
+// `Headers`, `Request` and `Response`, for a workflow's `fetch` and for a class that answers HTTP.
+// They need blob.js and events.js.
 import { Body, take } from './body.js'
 import { encode } from './bytes.js'
 import { Headers, TOKEN } from './headers.js'
 
-/** @typedef {{ method?: string, headers?: object, body?: {} | null, signal?: AbortSignal, redirect?: string }} RequestOptions */
+/**
+ * @typedef {{ method?: string, headers?: object, body?: {} | null, signal?: AbortSignal, redirect?:
+ *   string }} RequestOptions
+ */
 /** @typedef {{ status?: number, statusText?: unknown, headers?: object }} ResponseOptions */
 
-/** @type {<Target extends object, Fields extends object>(object: Target, fields: Fields) => Target} */
+/**
+ * @type {<Target extends object, Fields extends object>(object: Target, fields: Fields) => Target}
+ */
 const define = (object, fields) => {
   for (const [name, value] of Object.entries(fields))
     Object.defineProperty(object, name, { value, configurable: true })

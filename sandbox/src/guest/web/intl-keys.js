@@ -1,10 +1,14 @@
-// An object of `Intl` (intl.js) holds only a key: its locales and options as JSON. The host keeps the real formatter under that key
-// (../../web/intl.ts). This file makes keys and operands, and asks the host. `Intl.Locale` is here too, because a key may be made of one.
+// An object of `Intl` (intl.js) holds only a key: its locales and options as JSON. The host keeps
+// the real formatter under that key (../../web/intl.ts). This file makes keys and operands, and
+// asks the host. `Intl.Locale` is here too, because a key may be made of one.
 import { collate, host, needLocales } from '../host.js'
 
 /** @typedef {Record<string, unknown>} Options */
 
-/** The options that any formatter knows. Only these go into a key, so that equal formatters share one. */
+/**
+ * The options that any formatter knows. Only these go into a key, so that equal formatters share
+ * one.
+ */
 const OPTIONS = new Set(
   `localeMatcher calendar numberingSystem timeZone hour12 hourCycle formatMatcher dateStyle timeStyle weekday era year month day dayPeriod
   hour minute second fractionalSecondDigits timeZoneName style currency currencyDisplay currencySign unit unitDisplay notation compactDisplay
@@ -22,7 +26,10 @@ for (const unit of UNITS) OPTIONS.add(unit).add(unit + 'Display')
 /** The host has a lower limit. This one keeps a huge text from being copied first. */
 const LONGEST = 4096
 
-/** Adds members that are not enumerable, as those of built-ins are. @type {(object: object, members: object) => object} */
+/**
+ * Adds members that are not enumerable, as those of built-ins are. @type {(object: object, members:
+ * object) => object}
+ */
 export const hide = (object, members) => {
   for (const name of Reflect.ownKeys(members))
     Object.defineProperty(object, name, {
@@ -32,7 +39,10 @@ export const hide = (object, members) => {
   return object
 }
 
-/** Sets the name that `Object.prototype.toString` shows. @param {object} object @param {string} value */
+/**
+ * Sets the name that `Object.prototype.toString` shows. @param {object} object @param {string}
+ * value
+ */
 export const tagged = (object, value) =>
   Object.defineProperty(object, Symbol.toStringTag, { value, configurable: true })
 
@@ -50,13 +60,19 @@ export const short = (value) => {
   )
 }
 
-/** NaN, the infinities and -0 cannot be copied to the host, which reads them from text instead. @param {unknown} value */
+/**
+ * NaN, the infinities and -0 cannot be copied to the host, which reads them from text
+ * instead. @param {unknown} value
+ */
 export const number = (value) => {
   const found = +(/** @type {number} */ (value))
   return found - found !== 0 ? `${found}` : Object.is(found, -0) ? '-0' : found
 }
 
-/** A number to format. Text and BigInts stay text, which keeps all their digits. @param {unknown} value */
+/**
+ * A number to format. Text and BigInts stay text, which keeps all their digits. @param {unknown}
+ * value
+ */
 export const decimal = (value) =>
   typeof value === 'string' || typeof value === 'bigint' ? short(value) : number(value)
 
@@ -101,7 +117,8 @@ export const keyOf = (locales, options) =>
 // ── asking the host ──
 
 /**
- * Calls a method of the host's formatter of this kind, such as `NumberFormat`, and throws its errors here.
+ * Calls a method of the host's formatter of this kind, such as `NumberFormat`, and throws its
+ * errors here.
  * @type {<Result>(kind: string, key: string, method: string, ...operands: unknown[]) => Result}
  */
 export const ask = (kind, key, method, ...operands) => {
@@ -112,13 +129,17 @@ export const ask = (kind, key, method, ...operands) => {
 }
 
 /**
- * `collate` is fast, because it reads the strings where they are. It gives undefined where it does not apply.
+ * `collate` is fast, because it reads the strings where they are. It gives undefined where it does
+ * not apply.
  * @param {string} key @param {unknown} a @param {unknown} b @returns {number}
  */
 export const compare = (key, a, b) =>
   collate(key, a, b) ?? ask('Collator', key, 'compare', text(a), text(b))
 
-/** `Intl.Locale`. Its getters read parts that the host has parsed once, and methods such as `getWeekInfo` ask the host each time. */
+/**
+ * `Intl.Locale`. Its getters read parts that the host has parsed once, and methods such as
+ * `getWeekInfo` ask the host each time.
+ */
 export class Locale {
   /** @type {string} */
   #key

@@ -1,5 +1,6 @@
-// Makes the methods of built-ins, such as `toLocaleString` and `localeCompare`, follow a locale. A merge cannot use Intl, so there they behave as the
-// interpreter's own, and a merge may still sort with localeCompare.
+// Makes the methods of built-ins, such as `toLocaleString` and `localeCompare`, follow a locale. A
+// merge cannot use Intl, so there they behave as the interpreter's own, and a merge may still sort
+// with localeCompare.
 /** @import { Options } from './intl-keys.js' */
 import { collate, isPure } from '../host.js'
 import {
@@ -14,7 +15,10 @@ import {
   text
 } from './intl-keys.js'
 
-/** @type {<Self extends object>(prototype: Self, name: string, format: (self: Self, locales: unknown, options?: Options) => unknown) => void} */
+/**
+ * @type {<Self extends object>(prototype: Self, name: string, format: (self: Self, locales:
+ *   unknown, options?: Options) => unknown) => void}
+ */
 const follow = (prototype, name, format) => {
   const plain = /** @type {Function} */ (Reflect.get(prototype, name))
   hide(prototype, {
@@ -86,7 +90,8 @@ hide(String.prototype, {
   }
 })
 
-// A comparator passes the same locale and options each time, and comparing them is cheaper than writing their key.
+// A comparator passes the same locale and options each time, and comparing them is cheaper than
+// writing their key.
 /** @type {{ locales: unknown, names: string[], values: unknown[], key: string }} */
 let recent = { locales: undefined, names: [], values: [], key: DEFAULT_KEY }
 

@@ -1,5 +1,7 @@
-// `Intl` for code in the sandbox. Its formatters hold only a key, their locales and options as JSON. `ask` forwards each call to a real formatter on the host
-// (../../web/intl.ts). `text`, `short`, `number`, `decimal` and `instant` convert arguments for that, and `hide` adds members that are not enumerable.
+// `Intl` for code in the sandbox. Its formatters hold only a key, their locales and options as
+// JSON. `ask` forwards each call to a real formatter on the host (../../web/intl.ts). `text`,
+// `short`, `number`, `decimal` and `instant` convert arguments for that, and `hide` adds members
+// that are not enumerable.
 /** @import { Options } from './intl-keys.js' */
 import './intl-methods.js'
 import {
@@ -26,7 +28,8 @@ const namespace = tagged({}, 'Intl')
  * Defines a constructor.
  * @param {string} kind
  * @param {Methods} methods functions that take the object's key first
- * @param {string} [bound] the name of the method that is a getter of a bound function. Such constructors also work without `new`
+ * @param {string} [bound] the name of the method that is a getter of a bound function. Such
+ *   constructors also work without `new`
  */
 const service = (kind, methods, bound) => {
   /** @type {WeakMap<object, { key: string, bound: Function | undefined }>} */
@@ -77,8 +80,10 @@ const service = (kind, methods, bound) => {
 }
 
 /**
- * The methods of a formatter, and their twins that give parts. `convert` makes operands of the arguments.
- * @type {(kind: string, name: string, convert: (first: unknown, second: unknown) => unknown[]) => Methods}
+ * The methods of a formatter, and their twins that give parts. `convert` makes operands of the
+ * arguments.
+ * @type {(kind: string, name: string, convert: (first: unknown, second: unknown) => unknown[]) =>
+ *   Methods}
  */
 const formats = (kind, name, convert) => ({
   [name]: (key, first, second) => ask(kind, key, name, ...convert(first, second)),

@@ -1,4 +1,5 @@
-// `CryptoKey`, and importing keys. A key's material stays in the heap: bytes for a secret key, and a JWK for one of a pair.
+// `CryptoKey`, and importing keys. A key's material stays in the heap: bytes for a secret key, and
+// a JWK for one of a pair.
 /** @import { Algorithm, Jwk, Key, KeyAlgorithm, KeyData, Material } from './subtle-types.js' */
 import { failure } from '../host.js'
 import {
@@ -16,7 +17,10 @@ import {
   unsupported
 } from './algorithms.js'
 
-/** @typedef {(format: string, data: KeyData, name: string, algorithm: Algorithm, extractable: unknown, usages: string[]) => Key} Import */
+/**
+ * @typedef {(format: string, data: KeyData, name: string, algorithm: Algorithm, extractable:
+ *   unknown, usages: string[]) => Key} Import
+ */
 
 const SECRET = ['HMAC', 'PBKDF2', 'HKDF', 'AES-GCM']
 
@@ -32,7 +36,10 @@ export class CryptoKey {
   }
 }
 
-/** @type {(type: Key['type'], algorithm: KeyAlgorithm, material: Material, extractable: unknown, usages: string[]) => Key} */
+/**
+ * @type {(type: Key['type'], algorithm: KeyAlgorithm, material: Material, extractable: unknown,
+ *   usages: string[]) => Key}
+ */
 const createKey = (type, algorithm, material, extractable, given) => {
   const usages = [...new Set(given)]
   const allowed = { secret: USAGES[algorithm.name], public: ['verify'], private: ['sign'] }[type]
@@ -130,7 +137,10 @@ const checkJwk = ({ alg, use, key_ops: operations, ext }, key) => {
   if (!fits) throw failure('DataError', 'the alg, use, key_ops or ext of this JWK forbids this use')
 }
 
-/** @type {(format: string, data: KeyData, algorithm: Algorithm, extractable: unknown, usages: string[]) => Key} */
+/**
+ * @type {(format: string, data: KeyData, algorithm: Algorithm, extractable: unknown, usages:
+ *   string[]) => Key}
+ */
 export const importKey = (format, data, algorithm, extractable, usages) => {
   needOneOf(FORMATS, format)
   const name = nameOf(algorithm, Object.keys(USAGES))

@@ -1,13 +1,14 @@
-// `comet.object` and `comet.queries` of a class, whose methods and query functions await other instances (docs/build/reads.md). A workflow
-// has its own (../workflows/calls.js).
+// `comet.object` and `comet.queries` of a class, whose methods and query functions await other
+// instances (docs/build/reads.md). A workflow has its own (../workflows/calls.js).
 import { host, provideReads, read } from '../host.js'
 
 /** @param {string} what */
 const invalidKey = (what) => Object.assign(new TypeError(what), { code: 'KEY_INVALID' })
 
 /**
- * Clears the error's stack, so that the rejection fails the call if nothing awaits it: a read is often an access check. The rejection of any other host
- * call gives only a warning, and is recognised by its stack (../../machine/rejections.ts).
+ * Clears the error's stack, so that the rejection fails the call if nothing awaits it: a read is
+ * often an access check. The rejection of any other host call gives only a warning, and is
+ * recognised by its stack (../../machine/rejections.ts).
  * @param {Error} error
  */
 const rethrow = (error) => {
@@ -15,7 +16,10 @@ const rethrow = (error) => {
   throw error
 }
 
-/** @param {'object' | 'queries'} type @param {string} key @param {string} method @param {unknown[]} args */
+/**
+ * @param {'object' | 'queries'} type @param {string} key @param {string} method @param {unknown[]}
+ *   args
+ */
 const begin = (type, key, method, args) => {
   try {
     // An array cannot hold undefined, but a property can be absent.
@@ -28,7 +32,10 @@ const begin = (type, key, method, args) => {
   }
 }
 
-/** An object that has every method. Awaiting or printing it calls none. @param {'object' | 'queries'} type @param {string} key */
+/**
+ * An object that has every method. Awaiting or printing it calls none. @param {'object' |
+ * 'queries'} type @param {string} key
+ */
 const remote = (type, key) => {
   /** @type {ProxyHandler<object>['get']} */
   const get = (_, method) =>

@@ -1,4 +1,5 @@
-// `Refusal` for code that imports nothing. A bundle brings its own (packages/ordered/aso/src/guest/object.js).
+// `Refusal` for code that imports nothing. A bundle brings its own
+// (packages/ordered/aso/src/guest/object.js).
 
 class Refusal extends Error {
   /** @override */

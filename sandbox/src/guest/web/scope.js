@@ -1,5 +1,5 @@
-// Small globals that code expects in a web worker (`self`, `DOMException`, `performance`, `queueMicrotask`), and two functions of V8 that the interpreter
-// lacks.
+// Small globals that code expects in a web worker (`self`, `DOMException`, `performance`,
+// `queueMicrotask`), and two functions of V8 that the interpreter lacks.
 import { DOMException, isLoading } from '../host.js'
 
 /** @param {object} object @param {string} name @param {unknown} value */
@@ -31,7 +31,10 @@ hide(Error, 'captureStackTrace', (/** @type {object} */ target) => {
   if (!Object.hasOwn(target, 'stack')) hide(target, 'stack', new Error().stack)
 })
 
-/** @param {ArrayLike<unknown> & Partial<Iterable<unknown> & AsyncIterable<unknown>>} items @param {(item: unknown, index: number) => unknown} map */
+/**
+ * @param {ArrayLike<unknown> & Partial<Iterable<unknown> & AsyncIterable<unknown>>} items @param
+ *   {(item: unknown, index: number) => unknown} map
+ */
 const fromAsync = async (items, map = (item) => item, self = undefined) => {
   /** @type {unknown[]} */
   const found = []

@@ -1,4 +1,5 @@
-// The types of `crypto.subtle` (subtle.js). Code may pass anything, so each part of an argument is checked where it is used.
+// The types of `crypto.subtle` (subtle.js). Code may pass anything, so each part of an argument is
+// checked where it is used.
 
 /** The parameters of any operation. Which of them exist depends on `name`. */
 export interface Algorithm extends Record<'length' | 'saltLength' | 'iterations', number> {

@@ -1,5 +1,5 @@
-// `crypto.subtle` for code in the sandbox. The host computes synchronously (../../web/subtle.ts), so each promise is settled when it is returned, and
-// awaiting it does not suspend the handler.
+// `crypto.subtle` for code in the sandbox. The host computes synchronously (../../web/subtle.ts),
+// so each promise is settled when it is returned, and awaiting it does not suspend the handler.
 /** @import { Algorithm, Key, Subtle } from './subtle-types.js' */
 import { failure, random } from '../host.js'
 import {
@@ -30,7 +30,10 @@ const signing = (algorithm, key, usage, data) => {
   return request
 }
 
-/** @param {'encrypt' | 'decrypt'} usage @param {Algorithm} algorithm @param {Key} key @param {unknown} data */
+/**
+ * @param {'encrypt' | 'decrypt'} usage @param {Algorithm} algorithm @param {Key} key @param
+ *   {unknown} data
+ */
 const ciphering = (usage, algorithm, key, data) => {
   const { iv, additionalData = new Uint8Array(), tagLength = 128 } = algorithm
   return bufferOf(usage, {
@@ -58,7 +61,10 @@ const derive = (algorithm, key, usage, length) => {
   })
 }
 
-/** The bits of a new secret key. For HMAC the default is a block of its hash. @param {Algorithm} algorithm */
+/**
+ * The bits of a new secret key. For HMAC the default is a block of its hash. @param {Algorithm}
+ * algorithm
+ */
 const lengthOf = (algorithm) => {
   const name = nameOf(algorithm, ['HMAC', 'AES-GCM'])
   if (name === 'HMAC' && algorithm.length === undefined)
@@ -97,7 +103,8 @@ const subtle = {
   },
   async sign(algorithm, key, data) {
     const request = signing(algorithm, key, 'sign', data)
-    // These signatures differ each time, so they count as random numbers: a merge cannot make one, and the result is not cached.
+    // These signatures differ each time, so they count as random numbers: a merge cannot make one,
+    // and the result is not cached.
     if (request.name === 'ECDSA' || request.name === 'RSA-PSS')
       random('signing with ' + request.name, 1)
     return bufferOf('sign', request)

@@ -27,7 +27,9 @@ const checkOptions = (options = { __proto__: null }) => {
   return /** @type {Options} */ (options)
 }
 
-/** @param {Options} options @param {string} name @param {string[]} choices the first is the default */
+/**
+ * @param {Options} options @param {string} name @param {string[]} choices the first is the default
+ */
 const choose = (options, name, choices) => {
   const { [name]: choice = choices[0] } = options
   if (typeof choice === 'string' && choices.includes(choice)) return choice
@@ -63,7 +65,9 @@ const bytesOf = ([bytes, , error]) => {
   return bytes
 }
 
-/** The bytes before an error are written too. @param {Uint8Array} target @param {Decoded} decoded */
+/**
+ * The bytes before an error are written too. @param {Uint8Array} target @param {Decoded} decoded
+ */
 const write = (target, decoded) => {
   set.call(target, decoded[0])
   return { read: decoded[1], written: bytesOf(decoded).length }

@@ -1,5 +1,6 @@
 // `URL` and `URLSearchParams`. The host parses and serialises them.
-// The host also reads their private fields straight from the heap, by position (../../machine/losses.ts), so the order of those fields must stay.
+// The host also reads their private fields straight from the heap, by position
+// (../../machine/losses.ts), so the order of those fields must stay.
 /** @import { UrlParts } from '../host.js' */
 import { host } from '../host.js'
 
@@ -126,7 +127,10 @@ export class URL {
   #parts
   /** @type {URLSearchParams | undefined} */
   #params
-  /** Whether `#params` has changed since the query was written. Writing it for each change would make a series of them quadratic. */
+  /**
+   * Whether `#params` has changed since the query was written. Writing it for each change would
+   * make a series of them quadratic.
+   */
   #isStale = false
   static {
     for (const name of /** @type {const} */ ([
@@ -183,7 +187,8 @@ export class URL {
     this.#parts = valid(host('changeUrl', this.#current().href, name, value))
   }
   get searchParams() {
-    // biome-ignore lint/suspicious/noAssignInExpressions: two statements would cost handlers more instructions
+    // biome-ignore lint/suspicious/noAssignInExpressions: two statements would cost handlers more
+    // instructions
     return (this.#params ??= link(new URLSearchParams(this.#parts.search), () => {
       this.#isStale = true
     }))

@@ -1,9 +1,11 @@
-// The steps of a workflow that go through the run's outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
-// `real` is the `comet` of the run's own instance (values.js).
+// The steps of a workflow that go through the run's outbox: calls of instances, of query functions
+// and of other runs, and the requests of `fetch`. `real` is the `comet` of the run's own instance
+// (values.js).
 // `rules` is the run's revision of the rules (policy.js).
 //
 //   context  of `send` and `abort`: the step's number, which returns with the answer
-//   Context  what the policy, the code for cancellation under the run's rules, knows of the code that asks for a step
+//   Context  what the policy, the code for cancellation under the run's rules, knows of the code
+//            that asks for a step
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Step } from './formats.js' */
 /** @import { Context } from './policy.js' */
@@ -15,7 +17,10 @@ import { coded, measure, packed, real, unpacked } from './values.js'
 
 const ARGUMENTS_BYTES = 64 * 1024
 
-/** A prefix of a message's method, which makes the receiver run it as a public method (packages/dht/model/src/ordered.ts). */
+/**
+ * A prefix of a message's method, which makes the receiver run it as a public method
+ * (packages/dht/model/src/ordered.ts).
+ */
 export const CALL = 'await '
 
 /** @param {string} what @param {unknown} name @param {unknown} id */
@@ -42,7 +47,10 @@ const call = (key, method, given, kind = 'call', name = method, shown = key) =>
     return { kind, name: `${shown} ${name}`, content: copy, send }
   })
 
-/** An object that has every method. Awaiting or printing it calls none. @param {(method: string, args: unknown[]) => Promise<unknown>} begin */
+/**
+ * An object that has every method. Awaiting or printing it calls none. @param {(method: string,
+ * args: unknown[]) => Promise<unknown>} begin
+ */
 const remote = (begin) => {
   /** @type {ProxyHandler<object>['get']} */
   const get = (_, method) =>
@@ -62,7 +70,8 @@ export const remoteInstance = (name, id) => {
 }
 
 /**
- * `comet.queries`. Messages to one key wait for each other, so each query gets a key of its own (RUN_QUERY in packages/dht/model/src/ordered.ts).
+ * `comet.queries`. Messages to one key wait for each other, so each query gets a key of its own
+ * (RUN_QUERY in packages/dht/model/src/ordered.ts).
  * @param {unknown} name
  */
 export const remoteQueries = (name) => {
@@ -84,8 +93,9 @@ export const remoteRun = (name, id) => {
       call(key, called, args, 'workflow')
   /** @param {unknown[]} args @param {boolean} needsResult */
   const startChild = (args, needsResult) => {
-    // `round` tells the parent's restarts apart: it is the index of the latest start in its journal (`startFor` in methods.js).
-    // With `needsResult`, a child of an earlier round is refused, because its result would be stale. Revision 1 has only `startAs`, which passes the user.
+    // `round` tells the parent's restarts apart: it is the index of the latest start in its journal
+    // (`startFor` in methods.js). With `needsResult`, a child of an earlier round is refused,
+    // because its result would be stale. Revision 1 has only `startAs`, which passes the user.
     const { user } = start.caller
     return rules > 1
       ? call(
@@ -104,7 +114,10 @@ export const remoteRun = (name, id) => {
       awaited(() => {
         if (key === real.getASOKey())
           throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
-        /** The other run answers at once if it has ended. Otherwise it sends a message when it does. @param {number} context */
+        /**
+         * The other run answers at once if it has ended. Otherwise it sends a message when it
+         * does. @param {number} context
+         */
         const send = (context) =>
           real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
         return { kind: 'workflow', name: `${key} result`, run: key, send, isWait: true }
@@ -118,7 +131,8 @@ export const remoteRun = (name, id) => {
 }
 
 /**
- * Performs a request of `fetch` as a step. Its headers are not in the step's digest, so that a run can continue with another version of an SDK.
+ * Performs a request of `fetch` as a step. Its headers are not in the step's digest, so that a run
+ * can continue with another version of an SDK.
  * @param {Context} caller @returns {PerformRequest}
  */
 const requestIn = (caller) => (options, take) => {
@@ -139,5 +153,8 @@ const requestIn = (caller) => (options, take) => {
   return () => drop(step)
 }
 
-/** Captures whether the code that calls `fetch` is cleanup. `fetch` begins its step only after it has read the body, when other code is running. */
+/**
+ * Captures whether the code that calls `fetch` is cleanup. `fetch` begins its step only after it
+ * has read the body, when other code is running.
+ */
 export const prepareRequest = () => requestIn(policy.requestContext?.() ?? policy.context())

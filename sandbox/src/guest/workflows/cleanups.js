@@ -1,13 +1,15 @@
-// `comet.cleanup`, which runs a task that continues when the run is cancelled (declared-rules.js). This file
-// decides when a cleanup begins, which code belongs to it, and when it is over. A turn runs the function
-// until it waits again (inputs.js).
+// `comet.cleanup`, which runs a task that continues when the run is cancelled (declared-rules.js).
+// This file decides when a cleanup begins, which code belongs to it, and when it is over. A turn
+// runs the function until it waits again (inputs.js).
 //
 //   deferred ──► running ──► leftovers ──► over
 //
-// A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers that its task has begun but not awaited.
-// A stray is a step or timer that only looks like a leftover. A package's task queue begins its next task when the one before ends, so in the cleanup's
-// last turn. Strays do not count as cleanup, unless another cleanup runs, because the queued task may belong to that one.
-// A series is several requests with one Idempotency-Key, which count as one call in flight. A step that is held back throws RUN_CANCELLED later (steps.js).
+// A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers
+// that its task has begun but not awaited. A stray is a step or timer that only looks like a
+// leftover. A package's task queue begins its next task when the one before ends, so in the
+// cleanup's last turn. Strays do not count as cleanup, unless another cleanup runs, because the
+// queued task may belong to that one. A series is several requests with one Idempotency-Key, which
+// count as one call in flight. A step that is held back throws RUN_CANCELLED later (steps.js).
 /** @import { TimerContext } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
@@ -18,7 +20,10 @@ import { lastTimer, timers } from './timers.js'
 import { noteFailedCleanup } from './undone.js'
 import { coded, isOwnCancellation } from './values.js'
 
-/** The cleanups that wait to begin. `after` is the latest step of the turn in which each was asked for. @type {{ begin(): void, after?: number }[]} */
+/**
+ * The cleanups that wait to begin. `after` is the latest step of the turn in which each was asked
+ * for. @type {{ begin(): void, after?: number }[]}
+ */
 const deferred = []
 let running = 0
 
@@ -31,7 +36,10 @@ let wasOpenInEntry = false
 /** Tasks that each get a turn of their own, straight after this one. @type {(() => void)[]} */
 const nextTurns = []
 
-/** What has happened in the current turn. `hasBegun` and `hasEnded` are about cleanups, and `isOfStray` says that a stray timer has fired. */
+/**
+ * What has happened in the current turn. `hasBegun` and `hasEnded` are about cleanups, and
+ * `isOfStray` says that a stray timer has fired.
+ */
 const newTurn = () => ({
   stepsBefore: execution.lastStep,
   timersBefore: lastTimer,
@@ -43,7 +51,10 @@ const newTurn = () => ({
 })
 let turn = newTurn()
 
-/** The host passes this on to the promise jobs that the task leads to (../../machine/cleanup-context.ts). @type {(isCleanup: boolean, task: () => unknown) => unknown} */
+/**
+ * The host passes this on to the promise jobs that the task leads to
+ * (../../machine/cleanup-context.ts). @type {(isCleanup: boolean, task: () => unknown) => unknown}
+ */
 const runAs = (isCleanup, task) => {
   const outer = host('cleanup', isCleanup)
   try {
@@ -55,7 +66,8 @@ const runAs = (isCleanup, task) => {
 
 export const isInCleanup = () => {
   if (isOpen) return host('cleanup')
-  // A job of a cleanup that is over must not pass its context on, or the next cleanup would adopt it.
+  // A job of a cleanup that is over must not pass its context on, or the next cleanup would adopt
+  // it.
   if (hasContext) host('cleanup', false)
   return false
 }
@@ -64,11 +76,16 @@ export const isInRunningCleanup = () => running > 0 && isInCleanup()
 
 export const hasCleanups = () => running + deferred.length > 0
 
-/** Whether steps outside of cleanup are pending, for which a cancellation waits before it throws. */
+/**
+ * Whether steps outside of cleanup are pending, for which a cancellation waits before it throws.
+ */
 export const isSettling = () =>
   series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
 
-/** The oldest call or request outside of cleanup that has no response. Waits and streamed bodies may take days, so they do not count. */
+/**
+ * The oldest call or request outside of cleanup that has no response. Waits and streamed bodies may
+ * take days, so they do not count.
+ */
 const oldestInFlight = () => {
   const step = pending
     .values()
@@ -78,7 +95,10 @@ const oldestInFlight = () => {
   return oldest
 }
 
-/** Whether a new cleanup is deferred, so that it overtakes neither earlier steps nor earlier cleanups. */
+/**
+ * Whether a new cleanup is deferred, so that it overtakes neither earlier steps nor earlier
+ * cleanups.
+ */
 const hasToWait = () =>
   execution.cancellation
     ? !execution.isCancellationThrown && isSettling()
@@ -102,7 +122,10 @@ const noteThrown = (thrown) => {
   }
 }
 
-/** Reports a failed cleanup if a step that the cancellation refuses is a stray. @param {PendingStep} step */
+/**
+ * Reports a failed cleanup if a step that the cancellation refuses is a stray. @param {PendingStep}
+ * step
+ */
 export const noteIfStray = (step) => {
   if (!step.isStray && !turn.isOfStray) return
   execution.isCutShort = true
@@ -114,7 +137,10 @@ export const noteIfStray = (step) => {
   )
 }
 
-/** @param {string[]} messages of the promises that were rejected in this entry, and that nothing has handled */
+/**
+ * @param {string[]} messages of the promises that were rejected in this entry, and that nothing has
+ *   handled
+ */
 export const noteRejections = ([message]) => {
   if (wasOpenInEntry && message !== undefined)
     noteFailedCleanup(
@@ -135,7 +161,8 @@ export const cleanup = (task) =>
     /** @param {() => void} settle */
     const end = (settle) => {
       turn.hasEnded = true
-      // The promise is settled in a turn of its own. Otherwise the caller's next cleanup would hide the strays of this one.
+      // The promise is settled in a turn of its own. Otherwise the caller's next cleanup would hide
+      // the strays of this one.
       if (--running === 0 && !turn.hasBegun) nextTurns.push(settle)
       else settle()
     }
@@ -169,7 +196,10 @@ export const timerContext = () => ({
   }
 })
 
-/** The last cleanup has ended in this turn, so the steps and timers that cleanup has begun in it become strays. */
+/**
+ * The last cleanup has ended in this turn, so the steps and timers that cleanup has begun in it
+ * become strays.
+ */
 const dismissStrays = () => {
   const stray = { isCleanup: false, isStray: true }
   for (const [id, timer] of timers)
@@ -217,7 +247,10 @@ export const continueCleanups = () => {
   return ready > 0 ? () => beginDeferred(ready) : undefined
 }
 
-/** Whether the run may end. It waits for the leftovers that end by themselves, and reports the others. */
+/**
+ * Whether the run may end. It waits for the leftovers that end by themselves, and reports the
+ * others.
+ */
 export const haveCleanupsEnded = () => {
   if (hasCleanups()) return false
   const left = leftovers()

@@ -1,6 +1,7 @@
-// The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
-// `real` is the `comet` of the run's own instance (values.js). `rules` is the run's revision of the rules.
-// `policy` is the code for races and cancellation under those rules (policy.js).
+// The `comet` that a workflow's function gets, and the changes to other globals that keep the
+// function deterministic. `real` is the `comet` of the run's own instance (values.js). `rules` is
+// the run's revision of the rules. `policy` is the code for races and cancellation under those
+// rules (policy.js).
 import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
 import { cleanup } from './cleanups.js'
@@ -80,12 +81,14 @@ const members = {
   }
 }
 
-// As in objects, this alias is not enumerable, so that a run which lists the members replays as it began.
+// As in objects, this alias is not enumerable, so that a run which lists the members replays as it
+// began.
 Object.defineProperty(members, 'systemTime', { value: real.getSystemTime })
 
 export const workflowComet = Object.freeze(members)
 
-// Removes what depends on the garbage collector or on the node's own randomness, because it would differ in a replay.
+// Removes what depends on the garbage collector or on the node's own randomness, because it would
+// differ in a replay.
 Reflect.deleteProperty(globalThis, 'WeakRef')
 Reflect.deleteProperty(globalThis, 'FinalizationRegistry')
 const subtle = globalThis.crypto?.subtle

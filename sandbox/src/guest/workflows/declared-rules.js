@@ -1,17 +1,22 @@
 // Races and cancellation of workflows, where the author declares cleanup
-// (docs/internals/ordered.md#races-and-cancellation). policy.js says when the engine calls each hook of
-// `declaredPolicy`.
+// (docs/internals/ordered.md#races-and-cancellation). policy.js says when the engine calls each
+// hook of `declaredPolicy`.
 //
-// A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake it:
+// A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake
+// it:
 //
-//   1. Settle.   `comet.signal` aborts. The steps in flight deliver their outcomes. Waits, new steps and new cleanups are held back.
-//   2. Refuse.   The cleanups begin. What was held back throws RUN_CANCELLED, and so does every later step outside of cleanup.
+//   1. Settle.   `comet.signal` aborts. The steps in flight deliver their outcomes. Waits, new
+//                steps and new cleanups are held back.
+//   2. Refuse.   The cleanups begin. What was held back throws RUN_CANCELLED, and so does every
+//                later step outside of cleanup.
 //
 //   cleanup  a task of `comet.cleanup`, which continues after a cancellation (cleanups.js)
 //   wait     a sleep or a `receive`
-//   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
+//   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the
+//            function runs until it waits again
 //   branch   one of several async functions that run concurrently, as in a `Promise.all`
-//   series   requests with one Idempotency-Key (a step's `ownKey`), which a cancellation treats as one call in flight (steps.js)
+//   series   requests with one Idempotency-Key (a step's `ownKey`), which a cancellation treats as
+//            one call in flight (steps.js)
 //   stray    a step that was begun as a cleanup ended, and so does not count as cleanup
 //   ending   how the function has ended. The run ends later, with `finish` (execution.js)
 //
@@ -19,8 +24,10 @@
 //
 //   isCancellationThrown  phase 2 has begun
 //   isTold                a step has thrown RUN_CANCELLED
-//   isCutShort            the cancellation has kept the code from doing something, so even a returned result does not complete the run
-//   hiddenFailure         a failure after the cancellation that the function's own end does not show. The run ends with it
+//   isCutShort            the cancellation has kept the code from doing something, so even a
+//                         returned result does not complete the run
+//   hiddenFailure         a failure after the cancellation that the function's own end does not
+//                         show. The run ends with it
 /** @import { End } from './execution.js' */
 /** @import { Cancel, Entry } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
@@ -57,13 +64,19 @@ import { noteAdmitted, noteCleanupOutcome, noteRefused, refusalOf } from './undo
 import { coded, errorOf, isOwnCancellation } from './values.js'
 import { startTimer } from './waits.js'
 
-/** Further refusals in one turn are held back, so that a loop which swallows them leaves room for the cleanup of other branches. */
+/**
+ * Further refusals in one turn are held back, so that a loop which swallows them leaves room for
+ * the cleanup of other branches.
+ */
 const REFUSALS_IN_TURN = 100
 
 const cancellation = new AbortController().signal
 
 let refusalsInTurn = 0
-/** Whether `comet.signal` aborts in this turn. A function that ends or cleans up now has listened to it. */
+/**
+ * Whether `comet.signal` aborts in this turn. A function that ends or cleans up now has listened to
+ * it.
+ */
 let isAborting = false
 
 /** @param {unknown} thrown */
@@ -73,12 +86,16 @@ export const noteFailure = (thrown) => {
 
 const neverAborted = new AbortController().signal
 
-/** `comet.signal`. Inside a cleanup it never aborts, so that a helper which passes it to `fetch` works there too. */
+/**
+ * `comet.signal`. Inside a cleanup it never aborts, so that a helper which passes it to `fetch`
+ * works there too.
+ */
 export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation)
 
 /**
- * Aborts `comet.signal`. Code that reads that may stop early, so the run then ends as cancelled even if the function returns a result.
- * Whether a listener has made a difference is decided at the end (listeners.js).
+ * Aborts `comet.signal`. Code that reads that may stop early, so the run then ends as cancelled
+ * even if the function returns a result. Whether a listener has made a difference is decided at the
+ * end (listeners.js).
  * @param {Entry<Cancel>} entry
  */
 const abortSignal = ({ value, index, isMuted }) => {
@@ -95,8 +112,8 @@ const abortSignal = ({ value, index, isMuted }) => {
 }
 
 /**
- * The same for a stored bundle without the group `dom`. There, only a read of the signal's own `aborted`
- * counts, even in a listener.
+ * The same for a stored bundle without the group `dom`. There, only a read of the signal's own
+ * `aborted` counts, even in a listener.
  * @param {Entry<Cancel>} entry
  */
 const abortEarlierSignal = ({ value }) => {
@@ -128,7 +145,10 @@ const admitDeclared = (step, { isCleanup }) => {
   return false
 }
 
-/** Refuses a restart in a cleanup or after a cancellation. It throws, so that `return comet.restart()` reaches a `catch` without an `await`. */
+/**
+ * Refuses a restart in a cleanup or after a cancellation. It throws, so that
+ * `return comet.restart()` reaches a `catch` without an `await`.
+ */
 const admitRestart = () => {
   if (isInRunningCleanup())
     throw new TypeError(
@@ -140,10 +160,16 @@ const admitRestart = () => {
 /** The waits that have lost a race in this turn. @type {Set<PendingStep>} */
 const outrun = new Set()
 
-/** While a race is set up: collects the waits that take part in it. @type {PendingStep[] | undefined} */
+/**
+ * While a race is set up: collects the waits that take part in it. @type {PendingStep[] |
+ * undefined}
+ */
 let entrants
 
-/** A wait that has lost is parked: it takes no signal and has no timer, until it is awaited again. @param {PendingStep} step */
+/**
+ * A wait that has lost is parked: it takes no signal and has no timer, until it is awaited
+ * again. @param {PendingStep} step
+ */
 const addWaiter = (step) => {
   step.waiters = (step.waiters ?? 0) + 1
   entrants?.push(step)
@@ -154,7 +180,10 @@ const addWaiter = (step) => {
   startTimer(step)
 }
 
-/** Counts a wait's waiters by a getter: `await`, `then` and the combinators all read the `constructor` of a promise. @type {Policy['wait']} */
+/**
+ * Counts a wait's waiters by a getter: `await`, `then` and the combinators all read the
+ * `constructor` of a promise. @type {Policy['wait']}
+ */
 const countedWait = (begin) => {
   const [promise, step] = begin(NativePromise)
   if (step === undefined) return promise
@@ -197,7 +226,10 @@ for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value: race })
 }
 
-/** Phase 1. Holds back the waits, and the steps that were not sent in time. Cleanup and begun series continue. @param {Entry<Cancel>} entry @returns {Turns} */
+/**
+ * Phase 1. Holds back the waits, and the steps that were not sent in time. Cleanup and begun series
+ * continue. @param {Entry<Cancel>} entry @returns {Turns}
+ */
 function* beginSettling(entry) {
   keepBegunSeries()
   for (const step of [...pending.values()])
@@ -230,7 +262,10 @@ function* refuseHeld() {
   while (held.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
 }
 
-/** Records how the function has ended. `called` is its promise, which is absent for a restart, or if a callback has thrown. @param {End} end */
+/**
+ * Records how the function has ended. `called` is its promise, which is absent for a restart, or if
+ * a callback has thrown. @param {End} end
+ */
 const endDeclared = (end, /** @type {unknown} */ called) => {
   const isOfCallback = called === undefined && 'thrown' in end
   if (!execution.cancellation || !('thrown' in end)) execution.ending ??= end
@@ -240,8 +275,9 @@ const endDeclared = (end, /** @type {unknown} */ called) => {
   else {
     const { code, message } = errorOf(end.thrown)
     log(`the cancelled function has thrown ${code}: ${message}`)
-    // Another error counts as a failed cleanup if a step has thrown the cancellation, and no declared cleanup has run since. But it may be the
-    // cancellation itself, of which a library has kept only the message.
+    // Another error counts as a failed cleanup if a step has thrown the cancellation, and no
+    // declared cleanup has run since. But it may be the cancellation itself, of which a library has
+    // kept only the message.
     if (execution.isTold && !execution.hasCleanedUp && !message.includes(execution.cancellation))
       noteFailure(end.thrown)
     execution.ending ??= end
@@ -262,7 +298,10 @@ const afterDeclaredTurn = () => {
   return next
 }
 
-/** Ends the run once the function and its cleanups have ended. A cancelled run also waits for its calls and requests in flight. */
+/**
+ * Ends the run once the function and its cleanups have ended. A cancelled run also waits for its
+ * calls and requests in flight.
+ */
 const finishIfOver = () => {
   const { ending, hiddenFailure, heardAt } = execution
   if (ending === undefined || !haveCleanupsEnded()) return

@@ -1,4 +1,5 @@
-// Holds the definition of the workflow that this interpreter runs: the author's function and the file's other exports. They are set when its module loads.
+// Holds the definition of the workflow that this interpreter runs: the author's function and the
+// file's other exports. They are set when its module loads.
 import { RULE_NAMES } from '../old-data/rule-names.js'
 import { millisOf } from './values.js'
 
@@ -15,7 +16,10 @@ import { millisOf } from './values.js'
 /** @type {Definition} */
 export let workflow
 
-/** @type {(main: Definition['main'], name: string, signature: Signature, exports: { allow?: unknown, retention?: unknown, rules?: unknown }) => void} */
+/**
+ * @type {(main: Definition['main'], name: string, signature: Signature, exports: { allow?: unknown,
+ *   retention?: unknown, rules?: unknown }) => void}
+ */
 export const setWorkflow = (main, name, signature, { allow, retention = '30d', rules: named }) => {
   if (allow !== undefined && typeof allow !== 'function')
     throw new TypeError('the export "allow" must be a function')

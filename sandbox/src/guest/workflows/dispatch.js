@@ -1,7 +1,9 @@
-// Sends what a run has to send: its new steps, and its result to the runs that wait for it. An event may ask for 64 actions, so the rest
-// waits for the next one.
-// A step is `pending` until its last outcome, and `unsent` until it is in the outbox (steps.js). Both lists are in the interpreter's heap, which a replay
-// rebuilds, so only `run.sent` records what has been sent. A subscriber is a run that awaits this one's result. `real` is the `comet` of the run's instance.
+// Sends what a run has to send: its new steps, and its result to the runs that wait for it. An
+// event may ask for 64 actions, so the rest waits for the next one.
+// A step is `pending` until its last outcome, and `unsent` until it is in the outbox (steps.js).
+// Both lists are in the interpreter's heap, which a replay rebuilds, so only `run.sent` records
+// what has been sent. A subscriber is a run that awaits this one's result. `real` is the `comet` of
+// the run's instance.
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { hasThrown } from './execution.js'
@@ -20,7 +22,10 @@ const MESSAGE_BYTES = 60_000
 /** The entries below this index have been searched for outcomes. */
 let searched = 0
 
-/** After the function has thrown, it sees no further outcomes. This still removes the answered steps, so that its unsent ones get room. @param {Run} run */
+/**
+ * After the function has thrown, it sees no further outcomes. This still removes the answered
+ * steps, so that its unsent ones get room. @param {Run} run
+ */
 const forgetAnswered = (run) => {
   for (searched = Math.max(searched, run.done + 1); searched < run.entries; searched++) {
     const entry = readEntry(searched)
@@ -32,7 +37,8 @@ const forgetAnswered = (run) => {
 export const stepsToRetry = ({ retry = [] }) => [retry].flat()
 
 /**
- * Hands new steps to the outbox, in order. Returns the number of steps in flight, and whether another event can send more at once.
+ * Hands new steps to the outbox, in order. Returns the number of steps in flight, and whether
+ * another event can send more at once.
  * @param {Run} run
  */
 export const dispatch = (run) => {
@@ -78,7 +84,10 @@ export const dispatch = (run) => {
   return { count, hasMore: aborted.length > 0 }
 }
 
-/** The outcome that a waiting run gets when this one has ended. @param {Ending} run @returns {Outcome} */
+/**
+ * The outcome that a waiting run gets when this one has ended. @param {Ending} run @returns
+ * {Outcome}
+ */
 export const outcomeOf = ({ result, error, cleanupError }) => {
   const failure = unlessInherited(cleanupError)
   const cleanup =
@@ -93,7 +102,9 @@ export const outcomeOf = ({ result, error, cleanupError }) => {
   }
 }
 
-/** Tells some of the subscribers of the run's end. @param {Ending & Pick<Run, 'subscribers'>} run */
+/**
+ * Tells some of the subscribers of the run's end. @param {Ending & Pick<Run, 'subscribers'>} run
+ */
 export const notify = (run, count = PER_EVENT.subscribers) => {
   if (!run.subscribers?.length) return
   const outcome = outcomeOf(run)

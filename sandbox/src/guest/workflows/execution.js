@@ -1,15 +1,20 @@
-// The execution of a workflow's function: what the heap knows of a run. None of it is stored, because a replay of the journal builds it again.
-// A heap holds one execution, because the variables of the author's modules are part of it.
+// The execution of a workflow's function: what the heap knows of a run. None of it is stored,
+// because a replay of the journal builds it again. A heap holds one execution, because the
+// variables of the author's modules are part of it.
 //
-//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
-//   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
-//   heap     the interpreter's memory, with the suspended function. The node caches it between events, and a replay of the journal rebuilds it
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a
+//            cancellation, or the passing of time
+//   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the
+//            function runs until it waits again
+//   heap     the interpreter's memory, with the suspended function. The node caches it between
+//            events, and a replay of the journal rebuilds it
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Arguments, Effects, Entry, Start } from './formats.js' */
 import { coded } from './values.js'
 
 /**
- * Has one of the first three. `isComplete` says that a cancellation has come too late to change anything.
+ * Has one of the first three. `isComplete` says that a cancellation has come too late to change
+ * anything.
  * @typedef {{ result?: unknown, restart?: Arguments, thrown?: unknown, isComplete?: true }} End
  */
 
@@ -18,7 +23,9 @@ export const execution = {
   lastStep: 0,
   /** @type {unknown} */
   progress: undefined,
-  /** How the function has ended, while other parts of the code still run. @type {End | undefined} */
+  /**
+   * How the function has ended, while other parts of the code still run. @type {End | undefined}
+   */
   ending: undefined,
   /** Set once all of the code is over. @type {End | undefined} */
   end: undefined,
@@ -31,7 +38,10 @@ export const execution = {
   isCancellationThrown: false,
   /** Whether the cancellation has kept the code from doing something. */
   isCutShort: false,
-  /** The index of the cancellation, if it has called a listener of `comet.signal` before the function ended. @type {number | undefined} */
+  /**
+   * The index of the cancellation, if it has called a listener of `comet.signal` before the
+   * function ended. @type {number | undefined}
+   */
   heardAt: undefined,
   /** Whether `comet.signal` does not abort in this replay (listeners.js). */
   isMuted: false,
@@ -41,7 +51,10 @@ export const execution = {
   hasCleanedUp: false,
   /** A failure of cleanup that the function's own end does not show. @type {End | undefined} */
   hiddenFailure: undefined,
-  /** The sandbox steps that this event has left for further entries, after the function's latest turn (REPLAY in ../../limits.ts). */
+  /**
+   * The sandbox steps that this event has left for further entries, after the function's latest
+   * turn (REPLAY in ../../limits.ts).
+   */
   stepsLeft: 0
 }
 
@@ -57,7 +70,8 @@ let isRunning = false
 
 /**
  * Called before the function sees an entry, as `leave` is afterwards (inputs.js).
- * @param {Entry} entry @param {boolean} isRepeated @param {boolean} wasPaused whether an earlier event has begun this entry
+ * @param {Entry} entry @param {boolean} isRepeated @param {boolean} wasPaused whether an earlier
+ *   event has begun this entry
  */
 export const enter = (entry, isRepeated, wasPaused) => {
   isRunning = true

@@ -1,7 +1,8 @@
-// What a run of a workflow stores: its state, and the entries of its journal. Runs outlive upgrades, so a
-// field keeps its name and its meaning for ever, and a new field must be optional.
+// What a run of a workflow stores: its state, and the entries of its journal. Runs outlive
+// upgrades, so a field keeps its name and its meaning for ever, and a new field must be optional.
 // Times are milliseconds since 1970.
-// An entry is one input of the run. The heap is the interpreter's memory, with the suspended function. Cleanup is code that may begin steps after a cancellation.
+// An entry is one input of the run. The heap is the interpreter's memory, with the suspended
+// function. Cleanup is code that may begin steps after a cancellation.
 
 /** The state of a run's instance. */
 export interface Run {
@@ -18,7 +19,8 @@ export interface Run {
   version?: number
   /**
    * The revision of the rules that the journal follows (packages/dht/model/src/rules.ts).
-   * The node loads the code under it. Absent while the run is restarting, and otherwise 1 if absent.
+   * The node loads the code under it. Absent while the run is restarting, and otherwise 1 if
+   * absent.
    */
   rules?: number
   startedAt: number
@@ -39,23 +41,40 @@ export interface Run {
   cancellation?: string
   /** When it was requested. A stored run may lack it. */
   cancelledAt?: number
-  /** The value of `sent` at that time. A stored run that lacks it has recorded no input after its end. */
+  /**
+   * The value of `sent` at that time. A stored run that lacks it has recorded no input after its
+   * end.
+   */
   sentAtCancellation?: number
   /** The cancellation still waits for the steps that were in flight. */
   isSettling?: true
-  /** While the run is replayed without its listeners (listeners.js): the index of the cancellation, and the digest of the result. */
+  /**
+   * While the run is replayed without its listeners (listeners.js): the index of the cancellation,
+   * and the digest of the result.
+   */
   mutedReplay?: { index: number; digest: string }
   /** When those steps had ended, or when the cleanup was resumed. */
   cleanupAt?: number
-  /** Of a run that has ended: why a cleanup has not finished. If a failed run is cancelled, its error. Otherwise, and before the end, it can be an earlier failure (inheritance.js). */
+  /**
+   * Of a run that has ended: why a cleanup has not finished. If a failed run is cancelled, its
+   * error. Otherwise, and before the end, it can be an earlier failure (inheritance.js).
+   */
   cleanupError?: CodedFailure & Place
-  /** The first failure of a cleanup whose journal is gone, so that no resume can repair it: before a restart, or else in an expired run with this id. */
+  /**
+   * The first failure of a cleanup whose journal is gone, so that no resume can repair it: before a
+   * restart, or else in an expired run with this id.
+   */
   earlierCleanupError?: CodedFailure
-  /** The expired run's failure, once one of this run has taken its place in `earlierCleanupError`. */
+  /**
+   * The expired run's failure, once one of this run has taken its place in `earlierCleanupError`.
+   */
   inheritedCleanupError?: CodedFailure
   /** The first failure of a cleanup, in any round, until the run ends. */
   firstCleanupError?: CodedFailure
-  /** The latest step of a declared cleanup whose outcome the function has seen, unless a cleanup has failed. */
+  /**
+   * The latest step of a declared cleanup whose outcome the function has seen, unless a cleanup has
+   * failed.
+   */
   cleanupStep?: number
   /** A cleanup runs, waits to begin, or is being resumed. */
   isInCleanup?: true
@@ -65,9 +84,15 @@ export interface Run {
   expiredEnd?: number
   /** The first few steps that the cancellation has kept from beginning. */
   refused?: Pick<Step, 'kind' | 'name'>[]
-  /** The first few requests that have ended without a response since the cancellation, or in doubt at any time. */
+  /**
+   * The first few requests that have ended without a response since the cancellation, or in doubt
+   * at any time.
+   */
   unanswered?: Pick<Step, 'kind' | 'name'>[]
-  /** The first few requests that wait for a response. A forced end runs no code, and so needs them here. */
+  /**
+   * The first few requests that wait for a response. A forced end runs no code, and so needs them
+   * here.
+   */
   inFlight?: Pick<Step, 'kind' | 'name'>[]
   /** The first few steps for which a waiting run waits. */
   waitsFor?: Pick<Step, 'kind' | 'name' | 'until'>[]
@@ -98,9 +123,15 @@ export interface Run {
   wakeAt?: number
   /** When the function's earliest sleep or timeout ends. */
   due?: number
-  /** After an outage or a retry, the function's timers do not fire before this time, so that delayed outcomes and signals come first. */
+  /**
+   * After an outage or a retry, the function's timers do not fire before this time, so that delayed
+   * outcomes and signals come first.
+   */
   graceUntil?: number
-  /** After a second cancellation: the earliest time at which the run ends, even if its cleanup has not. */
+  /**
+   * After a second cancellation: the earliest time at which the run ends, even if its cleanup has
+   * not.
+   */
   abandonAt?: number
   /** When a waiting run drops its heap. */
   warmUntil?: number
@@ -109,7 +140,10 @@ export interface Run {
   /** The node gives the next event the latest code. */
   isRestarting?: true
 
-  /** Why this event's first attempt failed. The node adds it (packages/ordered/classes/src/workflows/events.ts), and it is never stored. */
+  /**
+   * Why this event's first attempt failed. The node adds it
+   * (packages/ordered/classes/src/workflows/events.ts), and it is never stored.
+   */
   stopped?: CodedFailure & Place & { isThrown: boolean }
 }
 
@@ -130,7 +164,10 @@ interface Place {
 /** What can happen to a run. */
 export type Input = Start | OutcomeOfStep | Signal | Cancel | Timer
 
-/** An input in the journal. `at` is the function's clock while it sees the entry, and `bytes` is the entry's size. */
+/**
+ * An input in the journal. `at` is the function's clock while it sees the entry, and `bytes` is the
+ * entry's size.
+ */
 export type Entry<Kind extends Input = Input> = Kind & { index: number; at: number; bytes: number }
 
 /** The parts of an input that may be large, and then have rows of their own (journal.js). */
@@ -164,7 +201,10 @@ export interface Outcome extends Content {
   error?: CodedFailure
   /** Where the called method has failed. */
   thrownAt?: unknown
-  /** The node has repeated the request, and this does not tell whether an earlier attempt has taken effect. */
+  /**
+   * The node has repeated the request, and this does not tell whether an earlier attempt has taken
+   * effect.
+   */
   isInDoubt?: true
   /** Further parts follow. */
   more?: boolean

@@ -1,11 +1,14 @@
-// Delivers one entry of a run's journal to the workflow's function, and lets the function run until it waits again. The function has no other input, so the
-// same entries make it begin the same steps.
-// Stored journals depend on the order in which this file and those that it calls deliver outcomes, timers and signals, and on the number of promise jobs
-// between them.
+// Delivers one entry of a run's journal to the workflow's function, and lets the function run until
+// it waits again. The function has no other input, so the same entries make it begin the same
+// steps.
+// Stored journals depend on the order in which this file and those that it calls deliver outcomes,
+// timers and signals, and on the number of promise jobs between them.
 // `rules` is the run's revision of the rules (policy.js).
 //
-//   entry   one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
-//   turn    one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
+//   entry   one input in the run's journal: the start, the outcome of a step, a signal, a
+//           cancellation, or the passing of time
+//   turn    one task, such as delivering an outcome, with all promise jobs that follow. So the
+//           function runs until it waits again
 //   policy  the code for races and cancellation under the run's revision of the rules (policy.js)
 /** @import { Pause } from '../host.js' */
 /** @import { Cancel, Entry, OutcomeOfStep } from './formats.js' */
@@ -19,7 +22,10 @@ import { isUnknown, noteAnswer } from './undone.js'
 import { coded, unpacked } from './values.js'
 import { deliverSignals, signals } from './waits.js'
 
-/** @typedef {Generator<() => unknown, void, void>} Turns each task runs in a turn: with all promise jobs, the entry's time and a seed of its own */
+/**
+ * @typedef {Generator<() => unknown, void, void>} Turns each task runs in a turn: with all promise
+ *   jobs, the entry's time and a seed of its own
+ */
 
 const callMain = () => {
   const { main } = workflow
@@ -59,7 +65,10 @@ const deliverCancellation = (entry) => {
   return policy.cancel(entry) ?? []
 }
 
-/** Logs unhandled rejections. A run does not fail for them, because its code may still await the promise. */
+/**
+ * Logs unhandled rejections. A run does not fail for them, because its code may still await the
+ * promise.
+ */
 const logRejections = () => {
   const messages = host('rejections')
   policy.noteRejections?.(messages)
@@ -85,7 +94,10 @@ function* turnsOf(entry) {
   }
 }
 
-/** Queues the task of each turn, and yields the seed with which the host has to run it. @param {Entry} entry @returns {Generator<string, undefined, void>} */
+/**
+ * Queues the task of each turn, and yields the seed with which the host has to run it. @param
+ * {Entry} entry @returns {Generator<string, undefined, void>}
+ */
 function* seedsOf(entry) {
   const hadEnded = execution.end !== undefined
   let turns = 0
@@ -112,12 +124,16 @@ function* seedsOf(entry) {
   if (execution.end && !hadEnded) effects.isEnd = true
 }
 
-/** The rest of an entry that the host has paused. @type {{ seeds: ReturnType<typeof seedsOf>, pause: Pause } | undefined} */
+/**
+ * The rest of an entry that the host has paused. @type {{ seeds: ReturnType<typeof seedsOf>, pause:
+ * Pause } | undefined}
+ */
 let paused
 
 /**
- * Delivers the entry, and returns the steps that the function has begun and ended. Returns undefined if the host has paused a turn
- * (../../machine/turns.ts). The next event then has to pass the same entry.
+ * Delivers the entry, and returns the steps that the function has begun and ended. Returns
+ * undefined if the host has paused a turn (../../machine/turns.ts). The next event then has to pass
+ * the same entry.
  * @param {Entry} entry
  * @param {boolean} isRepeated whether its log lines have been written before
  */
@@ -126,7 +142,8 @@ export const applyEntry = (entry, isRepeated) => {
   enter(entry, isRepeated, paused !== undefined)
   paused = undefined
   for (let seed = pause?.seed ?? seeds.next().value; seed; seed = seeds.next().value) {
-    // The host runs the queued turn. It returns the sandbox's steps that are left, or a `Pause` if the turn is too long for one event (only under rules 2).
+    // The host runs the queued turn. It returns the sandbox's steps that are left, or a `Pause` if
+    // the turn is too long for one event (only under rules 2).
     const result = host('continue', seed, now, rules, pause ?? null) ?? 0
     if (typeof result !== 'number') {
       paused = { seeds, pause: result }

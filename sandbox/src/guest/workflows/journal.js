@@ -1,17 +1,25 @@
-// Stores the journal of a workflow's run in the run's rows. An entry is written when it arrives. What the function did when it saw the entry goes into
-// separate rows, because that may happen in a later event.
+// Stores the journal of a workflow's run in the run's rows. An entry is written when it arrives.
+// What the function did when it saw the entry goes into separate rows, because that may happen in a
+// later event.
 //
 //   000000012            the entry, without its large parts
 //   000000012.value      its value, if that is large
 //   000000012.body0, …   its bytes, in pieces
 //   000000012.steps0, …  the steps that began and ended
 //
-// An entry is one input of the run, such as a signal or the outcome of a step. formats.d.ts has the fields. `real` is the `comet` of the run's own instance.
+// An entry is one input of the run, such as a signal or the outcome of a step. formats.d.ts has the
+// fields. `real` is the `comet` of the run's own instance.
 /** @import { Effects, Entry, Input, Run } from './formats.js' */
 import { measure, real } from './values.js'
 
-/** @typedef {Entry & { isApart?: true, bodyBytes?: number }} EntryRow says which of its parts have rows of their own */
-/** @typedef {Effects & { count?: number }} StepsRow the first has `ended`, `isEnd` and the `count` of these rows, the others only `began` */
+/**
+ * @typedef {Entry & { isApart?: true, bodyBytes?: number }} EntryRow says which of its parts have
+ *   rows of their own
+ */
+/**
+ * @typedef {Effects & { count?: number }} StepsRow the first has `ended`, `isEnd` and the `count`
+ *   of these rows, the others only `began`
+ */
 
 const INLINE_BYTES = 16_384
 const PIECE_BYTES = 65_000
@@ -66,7 +74,10 @@ export const readEntry = (index) => {
   return entry
 }
 
-/** Adds to an entry what was not known when it was written. @param {number} index @param {{ isRetried: true } | { isMuted: true } | { step: 0 } | { at: number, rules?: number }} fields */
+/**
+ * Adds to an entry what was not known when it was written. @param {number} index @param {{
+ * isRetried: true } | { isMuted: true } | { step: 0 } | { at: number, rules?: number }} fields
+ */
 export const amendEntry = (index, fields) =>
   rows.put(rowKey(index), { ...entryRow(rowKey(index)), ...fields })
 

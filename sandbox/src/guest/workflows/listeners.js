@@ -1,6 +1,8 @@
-// Decides how a cancelled run ends whose function has returned, when only listeners of `comet.signal` have learnt of the cancellation. A listener may have
-// stopped the work early, or a package may have left it behind. So the journal is replayed once more, in a new heap, with a signal that does not abort.
-// The run completes if the function then takes the same steps, and returns the same result. This replay sends nothing.
+// Decides how a cancelled run ends whose function has returned, when only listeners of
+// `comet.signal` have learnt of the cancellation. A listener may have stopped the work early, or a
+// package may have left it behind. So the journal is replayed once more, in a new heap, with a
+// signal that does not abort. The run completes if the function then takes the same steps, and
+// returns the same result. This replay sends nothing.
 /** @import { Run } from './formats.js' */
 import { log } from '../host.js'
 import { execution } from './execution.js'
@@ -11,7 +13,10 @@ import { errorOf, measure, real } from './values.js'
 /** @param {unknown} result */
 const digestOf = (result) => measure(result, 'the result').digest
 
-/** Prepares the replay, which begins in the next event. @param {Run} run @param {number} index of the cancellation @param {unknown} result */
+/**
+ * Prepares the replay, which begins in the next event. @param {Run} run @param {number} index of
+ * the cancellation @param {unknown} result
+ */
 export const beginMutedReplay = (run, index, result) => {
   run.mutedReplay = { index, digest: digestOf(result) }
   real.dropCached('run')
@@ -19,7 +24,8 @@ export const beginMutedReplay = (run, index, result) => {
 
 /**
  * Returns how the run ends, or undefined if the replay needs another event.
- * @param {Run} run @param {NonNullable<Run['mutedReplay']>} expected @returns {Pick<Run, 'state' | 'result'> | undefined}
+ * @param {Run} run @param {NonNullable<Run['mutedReplay']>} expected @returns {Pick<Run, 'state' |
+ *   'result'> | undefined}
  */
 export const continueMutedReplay = (run, { index, digest }) => {
   execution.isMuted = true

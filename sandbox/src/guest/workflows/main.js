@@ -1,13 +1,16 @@
-// The workflow engine (docs/internals/ordered.md). It makes an ordered object of a workflow's function, and each run is one such object.
-// A workflow's bundle calls `define`, and exports the handlers that it returns (packages/ordered/aso/src/workflows/compile.ts).
+// The workflow engine (docs/internals/ordered.md). It makes an ordered object of a workflow's
+// function, and each run is one such object. A workflow's bundle calls `define`, and exports the
+// handlers that it returns (packages/ordered/aso/src/workflows/compile.ts).
 //
 //   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js   what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
 //   cancellation    declared-rules.js and cleanups.js, or ../old-data        what they share: policy.js
 //
-// An entry is one input in the run's journal. The heap is the interpreter's memory, with the suspended function; the node caches it between events.
-// `rules` is the run's revision of the rules, from 1. It chooses the policy: the code for races and cancellation.
-// biome-ignore-all assist/source/organizeImports: the modules run in this order, and some patch `Promise`
+// An entry is one input in the run's journal. The heap is the interpreter's memory, with the
+// suspended function; the node caches it between events. `rules` is the run's revision of the
+// rules, from 1. It chooses the policy: the code for races and cancellation.
+// biome-ignore-all assist/source/organizeImports: the modules run in this order, and some patch
+// `Promise`
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { events, log, rules } from '../host.js'
@@ -48,7 +51,10 @@ events.report = (thrown) => {
 
 const LISTED_FIELDS = ['version', 'endedAt', 'error.code', 'cleanupError.code']
 
-/** For listings (packages/ordered/classes/src/workflows/listing.ts). They have no field that changes with each step. */
+/**
+ * For listings (packages/ordered/classes/src/workflows/listing.ts). They have no field that changes
+ * with each step.
+ */
 const INDEXES = {
   runs: { key: ['state', 'startedAt'], with: LISTED_FIELDS },
   failedCleanups: { where: 'cleanupError.code', key: ['state', 'startedAt'], with: LISTED_FIELDS }
@@ -69,7 +75,10 @@ const description = () => ({
   indexes: INDEXES
 })
 
-/** Whether the function that began the step has ended or restarted. @param {Run} run @param {number} step */
+/**
+ * Whether the function that began the step has ended or restarted. @param {Run} run @param {number}
+ * step
+ */
 const isOrphan = (run, step) =>
   run.state !== undefined &&
   (hasEnded(run) ||
@@ -81,7 +90,10 @@ const handlers = {
   onWorkflow() {},
   onPut() {},
   onUpdate: () => null,
-  /** Keeps the state. The node's dry run of a class's constructor has a payload, and gets nothing. @param {Run} previous @param {Caller} [caller] */
+  /**
+   * Keeps the state. The node's dry run of a class's constructor has a payload, and gets
+   * nothing. @param {Run} previous @param {Caller} [caller]
+   */
   onUpgrade: (previous, caller) => (caller?.payload === undefined ? previous : undefined),
   /** @this {Run | NoRun} @param {Caller} caller */
   onGet(caller) {
@@ -99,7 +111,10 @@ const handlers = {
       refuse('SENDER_REFUSED', 'a run takes messages only from instances and other runs')
     return callMethod(this, { object: from }, method, args)
   },
-  /** @this {Run} @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }} answer */
+  /**
+   * @this {Run} @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }}
+   *   answer
+   */
   onAnswer(answer) {
     if (answer.kind === 'replay') return replayExported(this, answer.entry)
     const {
@@ -128,7 +143,8 @@ const handlers = {
         isInDoubt
       })
     if (error) return takeInput(this, { type: 'outcome', step, error, thrownAt: value })
-    // `subscribe` returns the outcome of a run that has ended. Otherwise it returns nothing, and the outcome comes later, as the message `ended`.
+    // `subscribe` returns the outcome of a run that has ended. Otherwise it returns nothing, and
+    // the outcome comes later, as the message `ended`.
     if (method !== `${CALL}subscribe`)
       takeInput(this, { type: 'outcome', step, value: value ?? null })
     else if (value) takeInput(this, { type: 'outcome', step, .../** @type {Outcome} */ (value) })
@@ -151,7 +167,8 @@ const define = (...definition) => {
   return handlers
 }
 
-// The globals that a workflow gets. The sandbox's `fetch` and the workflow's bundle find the engine under the two symbols.
+// The globals that a workflow gets. The sandbox's `fetch` and the workflow's bundle find the engine
+// under the two symbols.
 export default {
   setTimeout,
   setInterval,

@@ -1,13 +1,18 @@
-// The methods of a workflow's run, such as `start` and `cancel`, which clients, operators and other objects call, and who may call each
-// (docs/build/workflows.md). `rules` is the run's revision of the rules (policy.js).
+// The methods of a workflow's run, such as `start` and `cancel`, which clients, operators and other
+// objects call, and who may call each (docs/build/workflows.md). `rules` is the run's revision of
+// the rules (policy.js).
 //
-//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
-//   round    the part of a run between two restarts, named by the index of its start entry. The first is 0
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a
+//            cancellation, or the passing of time
+//   round    the part of a run between two restarts, named by the index of its start entry. The
+//            first is 0
 //   origin   a waiting run's `startedAt`, which tells it from a later run with the same key
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 //
-// `run` is the instance's state (formats.d.ts), which has no `state` before the start. The current round has the entries from `first` to below `entries`,
-// and the workflow's function has seen those below `done`. `steps` is the latest step that has begun, and `sent` the latest that the outbox has got.
+// `run` is the instance's state (formats.d.ts), which has no `state` before the start. The current
+// round has the entries from `first` to below `entries`, and the workflow's function has seen those
+// below `done`. `steps` is the latest step that has begun, and `sent` the latest that the outbox
+// has got.
 /** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { rules } from '../host.js'
@@ -32,8 +37,14 @@ import {
 } from './run.js'
 import { packed, real, refuse, shortened } from './values.js'
 
-/** @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']} RunMethod */
-/** @typedef {{ user?: string, round: number, needsResult: boolean }} Parent the run that starts another (calls.js) */
+/**
+ * @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']}
+ *   RunMethod
+ */
+/**
+ * @typedef {{ user?: string, round: number, needsResult: boolean }} Parent the run that starts
+ *   another (calls.js)
+ */
 
 /** Signals that wait to be received. A restart writes all of them in one event. */
 const SIGNALS = { count: 800, bytes: 768 * 1024 }
@@ -44,8 +55,10 @@ const PAGE = { entries: 500, bytes: 512 * 1024 }
 const callerOf = ({ user, claims, object, address }) => ({ user, claims, object, address })
 
 /**
- * Operators may do anything. For users and visitors the author's `allow` decides, and without one a user may only follow their own run.
- * @param {Run | NoRun} run @param {Caller} caller @param {'start' | 'signal' | 'follow' | 'cancel'} action @param {object} [details]
+ * Operators may do anything. For users and visitors the author's `allow` decides, and without one a
+ * user may only follow their own run.
+ * @param {Run | NoRun} run @param {Caller} caller @param {'start' | 'signal' | 'follow' | 'cancel'}
+ *   action @param {object} [details]
  */
 const authorize = (run, caller, action, details) => {
   const { isVisitor, user } = caller
@@ -100,7 +113,10 @@ const checkArguments = (args) => {
   )
 }
 
-/** @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args @param {number} [callerRound] */
+/**
+ * @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args @param {number}
+ *   [callerRound]
+ */
 const startRun = (instance, caller, args, callerRound) => {
   checkArguments(args)
   if (caller.object === undefined) authorize(instance, caller, 'start', { args })
@@ -168,7 +184,10 @@ const statusOf = (run, isVisitor) => {
 /** @param {unknown} value */
 const integerOrZero = (value) => (typeof value === 'number' && Number.isInteger(value) ? value : 0)
 
-/** The entries from an index on. The first one's body begins at `offset`. @param {Run} run @param {number} index @param {number} offset */
+/**
+ * The entries from an index on. The first one's body begins at `offset`. @param {Run} run @param
+ * {number} index @param {number} offset
+ */
 const journalPage = (run, index, offset) => {
   const entries = []
   for (let bytes = 0; index < run.entries && entries.length < PAGE.entries; index++, offset = 0) {
@@ -248,7 +267,8 @@ const PUBLIC = {
         `only a run that has failed can be resumed, or a cancelled one whose cleanup has, and this one is ${run.state}`
       )
     const hasCleanupFailed = unlessInherited(run.cleanupError) !== undefined
-    // Programs resume every run that is listed, so this is no error. But a cleanup that has succeeded must not run again.
+    // Programs resume every run that is listed, so this is no error. But a cleanup that has
+    // succeeded must not run again.
     if (run.state === 'cancelled' && !hasCleanupFailed) return statusOf(run)
     // A stored run of revision 1 may have begun with code for revision 2, which runs under both.
     if (
@@ -260,11 +280,13 @@ const PUBLIC = {
         'REPLAY_DIFFERS',
         `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code has others, which could skip its cleanup; to resume it, roll back to a version with the run's rules, or deploy a fix that names them with the halley that has compiled that version`
       )
-    // After an earlier failure of a cleanup, the last outcome may be that of a refund which has succeeded.
+    // After an earlier failure of a cleanup, the last outcome may be that of a refund which has
+    // succeeded.
     const reopen = run.cancellation || run.hasFailedEarlier ? reopenCleanup : reopenFailed
     reopen(run, options?.retry === true)
     if (run.cancellation) run.isSettling = true
-    // The cleanup counts as unfinished until the replay shows otherwise, because a limit may end the run before that.
+    // The cleanup counts as unfinished until the replay shows otherwise, because a limit may end
+    // the run before that.
     if (hasCleanupFailed) run.isInCleanup = true
     run.cleanupError = run.earlierCleanupError
     delete run.endedAt
@@ -281,8 +303,8 @@ const FOR_OBJECTS = {
   startAs: (run, caller, /** @type {string | null | undefined} */ user, ...args) =>
     startRun(run, { ...caller, user: user ?? undefined }, args),
   /**
-   * Like `startAs`, for a parent run that may restart. With `needsResult`, it refuses a run that the parent started before its restart, whose result would
-   * be stale.
+   * Like `startAs`, for a parent run that may restart. With `needsResult`, it refuses a run that
+   * the parent started before its restart, whose result would be stale.
    */
   startFor(run, caller, /** @type {Parent} */ { user, round, needsResult }, ...args) {
     const isEarlier =
@@ -310,7 +332,9 @@ const FOR_OBJECTS = {
   }
 }
 
-/** @param {Run | NoRun} run @param {Caller} caller @param {string} method @param {unknown[]} args */
+/**
+ * @param {Run | NoRun} run @param {Caller} caller @param {string} method @param {unknown[]} args
+ */
 export const callMethod = (run, caller, method, args) => {
   const found = PUBLIC[method] ?? (caller.object === undefined ? undefined : FOR_OBJECTS[method])
   if (found) return found(run, caller, ...args)

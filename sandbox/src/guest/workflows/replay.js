@@ -1,16 +1,22 @@
-// Brings a workflow's function up to date with its journal: replays the entries that this heap has not seen, and then delivers the new ones.
+// Brings a workflow's function up to date with its journal: replays the entries that this heap has
+// not seen, and then delivers the new ones.
 //
 //   entries:   first ········· position ········· done ········· entries
 //                    in the heap         replayed        new
 //
-// The heap is a cache. Without it, `position` begins at `first`, and each replayed entry must make the function begin the steps that it
-// began before. A long replay takes several events. Nothing is sent until `position` has reached the end.
+// The heap is a cache. Without it, `position` begins at `first`, and each replayed entry must make
+// the function begin the steps that it began before. A long replay takes several events. Nothing is
+// sent until `position` has reached the end.
 //
-//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
-//   effects  the steps that the function began and ended when it saw an entry. They are stored beside it
-//   heap     the interpreter's memory, with the suspended function. The node keeps it between events as long as `comet.cached` has the key 'run'
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a
+//            cancellation, or the passing of time
+//   effects  the steps that the function began and ended when it saw an entry. They are stored
+//            beside it
+//   heap     the interpreter's memory, with the suspended function. The node keeps it between
+//            events as long as `comet.cached` has the key 'run'
 //   real     the `comet` of the run's own instance (values.js)
-//   run      the instance's stored state. `first` is its latest start, and `retry` the steps that an operator wants sent again
+//   run      the instance's stored state. `first` is its latest start, and `retry` the steps that
+//            an operator wants sent again
 /** @import { Effects, Entry, OutcomeOfStep, Run, Step } from './formats.js' */
 import { host, quietly, rules } from '../host.js'
 import { stepsToRetry } from './dispatch.js'
@@ -21,13 +27,16 @@ import { currentProgress, settleResult } from './reports.js'
 import { pending } from './steps.js'
 import { coded, errorOf, real, refuse, withStack } from './values.js'
 
-/** @typedef {Entry & Partial<Effects> & { isNew?: true }} ExportedEntry as the method `journal` returns it. `isNew` says that the function has not got past it */
+/**
+ * @typedef {Entry & Partial<Effects> & { isNew?: true }} ExportedEntry as the method `journal`
+ *   returns it. `isNew` says that the function has not got past it
+ */
 
 const JOURNAL = { entries: 50_000, bytes: 64 * 2 ** 20 }
 
 /**
- * An event stops replaying after this much, or when the host says so (REPLAY in ../../limits.ts). A new entry counts as ten, because it
- * writes rows.
+ * An event stops replaying after this much, or when the host says so (REPLAY in ../../limits.ts). A
+ * new entry counts as ten, because it writes rows.
  */
 const SLICE = { entries: 4_000, bytes: 2 ** 20 }
 
@@ -40,7 +49,10 @@ const differs = (what) => {
 /** @param {Step} step */
 const labelOf = (step) => `${step.kind} ${step.name}`.trim()
 
-/** Says what the function has done in place of a recorded step. @param {Step} before @param {Step | undefined} step */
+/**
+ * Says what the function has done in place of a recorded step. @param {Step} before @param {Step |
+ * undefined} step
+ */
 const insteadOf = (before, step) => {
   if (step)
     return `is now ${labelOf(step)}${labelOf(step) === labelOf(before) ? ' with other content' : ''}`
@@ -77,8 +89,10 @@ const compare = (recorded, { began, isEnd }, isComplete) => {
 }
 
 /**
- * Updates the records of the steps that an operator retries, because the fixed code may give them other content.
- * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number[]} retried
+ * Updates the records of the steps that an operator retries, because the fixed code may give them
+ * other content.
+ * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number[]}
+ *   retried
  */
 const amend = (index, recorded, { began }, retried) => {
   if (!recorded.began.some(({ step }) => retried.includes(step))) return
@@ -104,7 +118,8 @@ const checkRetry = (run, { step: id, error }) => {
 }
 
 /**
- * Lines that were logged before are still formatted, because that may run the author's code, or throw.
+ * Lines that were logged before are still formatted, because that may run the author's code, or
+ * throw.
  * @param {Entry} entry @param {boolean} wasLogged
  */
 const showEntry = (entry, wasLogged) => {
@@ -114,7 +129,8 @@ const showEntry = (entry, wasLogged) => {
 }
 
 /**
- * Shows the function the entries that it has not seen. Returns false if some are left for another event.
+ * Shows the function the entries that it has not seen. Returns false if some are left for another
+ * event.
  * @param {Run} run
  * @param {Entry} [fresh] the entry that this event has appended
  */
@@ -126,7 +142,8 @@ export const catchUp = (run, fresh) => {
   while (cursor.position < run.entries && !hasThrown()) {
     if (entries > SLICE.entries || bytes > SLICE.bytes || execution.stepsLeft <= 0) return false
     const isReplay = cursor.position < run.done
-    // `begin` asks the host for an allowance, and is false if the event should stop. Replayed entries share a larger one. A new entry gets exactly the limits.
+    // `begin` asks the host for an allowance, and is false if the event should stop. Replayed
+    // entries share a larger one. A new entry gets exactly the limits.
     if (isReplay && entries === 0) host('begin', true)
     if (!isReplay && entries > 0 && !host('begin', false)) return false
     const index = cursor.position
@@ -156,7 +173,8 @@ export const catchUp = (run, fresh) => {
 }
 
 /**
- * Replays one entry that comes from elsewhere than the rows, and reports in the state (packages/measuring/testing/src/trial/replay.ts).
+ * Replays one entry that comes from elsewhere than the rows, and reports in the state
+ * (packages/measuring/testing/src/trial/replay.ts).
  * @param {object} report @param {ExportedEntry} exported
  */
 export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) => {

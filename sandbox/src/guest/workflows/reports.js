@@ -1,5 +1,6 @@
-// Checks what a workflow's run reports in its status: its progress and its result. For a value that cannot be stored, the node would fail the whole event,
-// which no code can catch. Errors, as in what `Promise.allSettled` returns, become plain objects.
+// Checks what a workflow's run reports in its status: its progress and its result. For a value that
+// cannot be stored, the node would fail the whole event, which no code can catch. Errors, as in
+// what `Promise.allSettled` returns, become plain objects.
 // `rules` is the run's revision of the rules.
 // `execution` has what the function has reported so far (execution.js).
 import { log, rules } from '../host.js'
@@ -31,7 +32,8 @@ const faultOf = (value) => {
     [Array, Map, Set, Uint8Array, Error].some((Type) => value instanceof Type)
   )
     return undefined
-  // An instance is stored as its public fields. One that has only methods, such as a URL, would lose everything.
+  // An instance is stored as its public fields. One that has only methods, such as a URL, would
+  // lose everything.
   const isOpaque =
     ArrayBuffer.isView(value) ||
     (Object.keys(value).length === 0 && Reflect.ownKeys(prototype).length > 1)
@@ -39,13 +41,15 @@ const faultOf = (value) => {
 }
 
 /**
- * Returns a copy that can be stored, and whether it had errors. Throws VALUE_INVALID or VALUE_TOO_LARGE.
+ * Returns a copy that can be stored, and whether it had errors. Throws VALUE_INVALID or
+ * VALUE_TOO_LARGE.
  * @param {unknown} value @param {string} name
  */
 const storable = (value, name) => {
   /** @type {(string | number)[]} */
   const path = []
-  // `mostBytes` is an upper bound of the size. The host is asked for the exact size only if that exceeds the limit.
+  // `mostBytes` is an upper bound of the size. The host is asked for the exact size only if that
+  // exceeds the limit.
   let [items, mostBytes, hasErrors] = [0, 0, false]
   /** @param {string} fault */
   const invalid = (fault) => {
@@ -81,7 +85,8 @@ const storable = (value, name) => {
     const fields = part instanceof Error ? plainError(part) : part
     const entries = []
     for (const key of Object.keys(fields)) {
-      // A getter is refused as a function. It must not run, because a replay would not run it as often.
+      // A getter is refused as a function. It must not run, because a replay would not run it as
+      // often.
       const property = Object.getOwnPropertyDescriptor(fields, key)
       const field = property?.get ?? property?.value
       if (field !== undefined) entries.push([copyOf(key), copyAt(field, key)])
@@ -94,7 +99,8 @@ const storable = (value, name) => {
 }
 
 /**
- * `comet.progress`. Under revision 1 it does not throw, because a later call may yet replace the value.
+ * `comet.progress`. Under revision 1 it does not throw, because a later call may yet replace the
+ * value.
  * @param {unknown} value
  */
 export const setProgress = (value) => {
@@ -102,7 +108,10 @@ export const setProgress = (value) => {
   execution.progress = value
 }
 
-/** The progress as it is now, since the function may have changed its parts. Undefined if there is none that can be stored. */
+/**
+ * The progress as it is now, since the function may have changed its parts. Undefined if there is
+ * none that can be stored.
+ */
 export const currentProgress = () => {
   try {
     return execution.progress === undefined
@@ -114,11 +123,15 @@ export const currentProgress = () => {
   }
 }
 
-/** Makes the function's result fit for the state. One that cannot be stored counts as thrown, so that fixed code may do more. */
+/**
+ * Makes the function's result fit for the state. One that cannot be stored counts as thrown, so
+ * that fixed code may do more.
+ */
 export const settleResult = () => {
   const { end, cancellation, heardAt } = execution
   const result = end?.result
-  // A cancelled run has no result, unless the cancellation came too late to change anything (`isComplete`), or may have (listeners.js).
+  // A cancelled run has no result, unless the cancellation came too late to change anything
+  // (`isComplete`), or may have (listeners.js).
   if (
     typeof result !== 'object' ||
     (cancellation && !end?.isComplete && !heardAt) ||
@@ -133,7 +146,10 @@ export const settleResult = () => {
   }
 }
 
-/** Whether a value can be stored as it is. Asking the host is quicker than `storable`. @param {unknown} value */
+/**
+ * Whether a value can be stored as it is. Asking the host is quicker than `storable`. @param
+ * {unknown} value
+ */
 const isValue = (value) => {
   try {
     measure(value, 'the result')

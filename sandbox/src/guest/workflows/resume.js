@@ -1,7 +1,9 @@
-// Prepares the journal of a run that an operator resumes: one that has failed, or a cancelled one whose cleanup has. The function then sees the entries from
-// `run.done` on as new ones, so that fixed code may do more there (replay.js).
+// Prepares the journal of a run that an operator resumes: one that has failed, or a cancelled one
+// whose cleanup has. The function then sees the entries from `run.done` on as new ones, so that
+// fixed code may do more there (replay.js).
 //
-//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a
+//            cancellation, or the passing of time
 //   effects  the steps that the function began and ended when it saw an entry
 //   retry    discards the outcome of a step, which is then sent again (dispatch.js)
 /** @import { Entry, OutcomeOfStep, Run } from './formats.js' */
@@ -9,16 +11,20 @@ import { rules } from '../host.js'
 import { amendEntry, readEffects, readEntry, writeEffects } from './journal.js'
 import { refuse } from './values.js'
 
-/** Each takes up to three of the 1,000 rows that an event may write. A further resume retries the rest. */
+/**
+ * Each takes up to three of the 1,000 rows that an event may write. A further resume retries the
+ * rest.
+ */
 const RETRIES = 200
 
 /** @type {(why: string) => never} */
 const refuseRetry = (why) => refuse('REPLAY_DIFFERS', `there is no step to retry: ${why}`)
 
 /**
- * Moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code begins there might be over at once.
- * The entry keeps its time if it began steps, whose content may include the time; if moving it would fire a timeout ahead of a signal that came in time;
- * and under revision 1.
+ * Moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code
+ * begins there might be over at once. The entry keeps its time if it began steps, whose content may
+ * include the time; if moving it would fire a timeout ahead of a signal that came in time; and
+ * under revision 1.
  * @param {Run} run @param {number} index
  */
 const moveToPresent = (run, index) => {
@@ -53,8 +59,8 @@ const isFailure = (entry) =>
   entry.type === 'outcome' && !entry.more && !entry.isRetried && isError(entry)
 
 /**
- * Goes back to the last entry that began a step which may have taken effect. That step may be a substitute for one that failed earlier, so earlier
- * failures are never retried.
+ * Goes back to the last entry that began a step which may have taken effect. That step may be a
+ * substitute for one that failed earlier, so earlier failures are never retried.
  * @param {Run} run @param {boolean} isRetry discards the failures that follow that entry
  */
 export const reopenCleanup = (run, isRetry) => {
@@ -76,7 +82,8 @@ export const reopenCleanup = (run, isRetry) => {
       continue
     }
     if (began.length > 0) {
-      // A call that has thrown has changed nothing. So if a failure of the cleanup has led only to such calls, they are forgotten.
+      // A call that has thrown has changed nothing. So if a failure of the cleanup has led only to
+      // such calls, they are forgotten.
       const isOfCleanup = entry.step > (run.sentAtCancellation ?? run.steps)
       if (!isOfCleanup || !began.every(({ kind, step }) => kind === 'call' && retried.has(step)))
         break

@@ -1,18 +1,24 @@
-// The life of a workflow's run. Every input is appended to its journal, and shown to the function (replay.js), whose new steps go into the outbox in the
-// same transaction (dispatch.js). The run then waits, restarts or ends. `real` is the `comet` of the run's own instance (values.js).
+// The life of a workflow's run. Every input is appended to its journal, and shown to the function
+// (replay.js), whose new steps go into the outbox in the same transaction (dispatch.js). The run
+// then waits, restarts or ends. `real` is the `comet` of the run's own instance (values.js).
 //
-// An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
-// (packages/ordered/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
-// `rules` is the run's revision of the rules (policy.js). formats.d.ts explains the fields of `run`.
+// An event that fails through the author's code runs once more, with the failure in the field
+// `stopped`, and then records it (packages/ordered/classes/src/workflows/events.ts). So a run can
+// also fail by a limit, which no code can catch. `rules` is the run's revision of the rules
+// (policy.js). formats.d.ts explains the fields of `run`.
 //
-//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
-//   heap     the interpreter's memory, with the suspended function. The node caches it between events, and a replay of the journal rebuilds it
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a
+//            cancellation, or the passing of time
+//   heap     the interpreter's memory, with the suspended function. The node caches it between
+//            events, and a replay of the journal rebuilds it
 //   round    the part of a run between two restarts. Each has a journal of its own
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
-//   behind   of a run whose next event continues a replay, or sends more steps, without waiting for an input
+//   behind   of a run whose next event continues a replay, or sends more steps, without waiting for
+//            an input
 //
-// Entries are numbered across rounds. Those below `run.removed` are deleted, the current round begins at `first`, the function has seen those below
-// `done`, and the next one gets the number `entries`.
+// Entries are numbered across rounds. Those below `run.removed` are deleted, the current round
+// begins at `first`, the function has seen those below `done`, and the next one gets the number
+// `entries`.
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { hasCleanups } from './cleanups.js'
@@ -38,15 +44,30 @@ import {
 import { coded, errorOf, real, shortened } from './values.js'
 import { signals } from './waits.js'
 
-/** A run that waits keeps its heap only if a replay would take more than this many entries, and only for this time. */
+/**
+ * A run that waits keeps its heap only if a replay would take more than this many entries, and only
+ * for this time.
+ */
 const WARM = { entries: 32, ms: 60_000 }
-/** A timer that is `ms` late suggests an outage. It then waits `graceMs` more, so that delayed outcomes and signals come first. */
+/**
+ * A timer that is `ms` late suggests an outage. It then waits `graceMs` more, so that delayed
+ * outcomes and signals come first.
+ */
 const LATE = { ms: 1_000, graceMs: 2_000 }
-/** The timeout of a step may have run out long before an operator retries it. The step then gets this long. */
+/**
+ * The timeout of a step may have run out long before an operator retries it. The step then gets
+ * this long.
+ */
 const RETRY_GRACE_MS = 60_000
-/** The least time between restarts. The size of the journal does not bound a loop of restarts, so it must not run at full speed. */
+/**
+ * The least time between restarts. The size of the journal does not bound a loop of restarts, so it
+ * must not run at full speed.
+ */
 const RESTART_MS = 1_000
-/** The time that cleanup has, once the earlier steps have ended, before a second cancellation ends it. */
+/**
+ * The time that cleanup has, once the earlier steps have ended, before a second cancellation ends
+ * it.
+ */
 const CLEANUP_MS = 10_000
 const FURTHEST_MS = 365 * 86_400_000
 const NEVER = Number.POSITIVE_INFINITY
@@ -68,7 +89,8 @@ export const isResumable = ({ state, cleanupError }) =>
   state === 'failed' || (state === 'cancelled' && cleanupError !== undefined)
 
 /**
- * Sets the instance's only timer, unless it is already set to fire earlier. So a timeout that is cleared in time costs nothing.
+ * Sets the instance's only timer, unless it is already set to fire earlier. So a timeout that is
+ * cleared in time costs nothing.
  * @param {Run} run @param {number} time
  */
 const wake = (run, time) => {
@@ -82,8 +104,8 @@ const wake = (run, time) => {
 const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
 
 /**
- * When a second cancellation takes effect that came early, as in a double click. Revisions 1 and 2 do not
- * wait for the cleanup's own steps.
+ * When a second cancellation takes effect that came early, as in a double click. Revisions 1 and 2
+ * do not wait for the cleanup's own steps.
  * @param {Run} run
  */
 const abandonmentOf = ({ abandonAt = NEVER, isSettling, state }) =>
@@ -123,7 +145,8 @@ const restart = (run, args) => {
   }
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
-  // The next event gives the run the latest code (packages/dht/objects/src/events/runs.ts), and a fresh heap.
+  // The next event gives the run the latest code (packages/dht/objects/src/events/runs.ts), and a
+  // fresh heap.
   Object.assign(run, {
     state: 'running',
     isRestarting: true,
@@ -136,8 +159,9 @@ const restart = (run, args) => {
 }
 
 /**
- * Begins a new run in place of an expired one, because programs reuse ids after the retention. The id stays listed for the failed cleanup
- * (inheritance.js). Like a restart, it leaves the old journal to later events.
+ * Begins a new run in place of an expired one, because programs reuse ids after the retention. The
+ * id stays listed for the failed cleanup (inheritance.js). Like a restart, it leaves the old
+ * journal to later events.
  * @param {Run} run @param {Run} initial @param {Arguments} args
  */
 export const replaceExpired = (run, initial, args) => {
@@ -153,8 +177,9 @@ export const replaceExpired = (run, initial, args) => {
 }
 
 /**
- * Completes a restart in the next event, which is the first with the new code, and so knows the rules of the new journal. It also sets the time of the
- * start entry, because an input may bring that event forward.
+ * Completes a restart in the next event, which is the first with the new code, and so knows the
+ * rules of the new journal. It also sets the time of the start entry, because an input may bring
+ * that event forward.
  * @param {Run} run
  */
 const beginRound = (run) => {
@@ -163,7 +188,10 @@ const beginRound = (run) => {
   amendEntry(run.first, { rules, at: run.updatedAt })
 }
 
-/** Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run} run @param {number} endedAt */
+/**
+ * Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run}
+ * run @param {number} endedAt
+ */
 const linger = (run, endedAt) => {
   notify(run)
   wake(run, run.subscribers?.length ? Date.now() : endedAt + workflow.retentionMs)
@@ -185,7 +213,10 @@ const WHILE_LIVE = [
   'isInCleanup'
 ]
 
-/** @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run: how its cleanup has ended */
+/**
+ * @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run:
+ *   how its cleanup has ended
+ */
 export const endRun = (run, ending) => {
   const unfinished = run.firstCleanupError ?? (run.isInCleanup && { ...ABANDONED })
   const cancelled = run.cancellation && {
@@ -211,7 +242,10 @@ export const abandon = (run) => {
   endRun(run, { state: 'cancelled', error: { ...ABANDONED } })
 }
 
-/** A further cancellation: abandons the run as soon as its cleanup has had its time. @param {Run} run */
+/**
+ * A further cancellation: abandons the run as soon as its cleanup has had its time. @param {Run}
+ * run
+ */
 export const abandonSoon = (run) => {
   run.abandonAt = (run.cleanupAt ?? run.cancelledAt ?? 0) + CLEANUP_MS
   if (!run.isSettling && run.abandonAt <= Date.now()) abandon(run)
@@ -225,7 +259,9 @@ const beginCleanup = (run) => {
   run.abandonAt &&= run.cleanupAt + CLEANUP_MS
 }
 
-/** Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run */
+/**
+ * Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run
+ */
 const rest = (run) => {
   const waits = [...pending.values()].filter(isAttended)
   run.waitsFor = waits
@@ -246,7 +282,10 @@ const continueInNextEvent = (run) => {
   schedule(run)
 }
 
-/** Catches up with the journal, sends new steps, and ends, restarts or suspends the run. Throws the run's failure. @param {Run} run @param {Entry} [fresh] */
+/**
+ * Catches up with the journal, sends new steps, and ends, restarts or suspends the run. Throws the
+ * run's failure. @param {Run} run @param {Entry} [fresh]
+ */
 const execute = (run, fresh) => {
   delete run.isRestarting
   delete run.warmUntil
@@ -266,8 +305,10 @@ const execute = (run, fresh) => {
   run.hasFailedEarlier = hasFailedEarlier() || undefined
   run.cleanupStep = failedCleanup ? undefined : cleanupStep
   if (run.isSettling && (rules === 1 || execution.isCancellationThrown)) beginCleanup(run)
-  // `end` is set once all of the code is over, and has its `result`, `restart` or `thrown`. After a cancellation only a failure of the cleanup is
-  // thrown, and `endRun` records the run as cancelled. But `isComplete` says that the cancellation came too late, so the run ends as if without it.
+  // `end` is set once all of the code is over, and has its `result`, `restart` or `thrown`. After a
+  // cancellation only a failure of the cleanup is thrown, and `endRun` records the run as
+  // cancelled. But `isComplete` says that the cancellation came too late, so the run ends as if
+  // without it.
   if (end && unsent.size === 0) {
     const failed = execution.cancellation && !end.isComplete ? failureOfCleanup(end) : end
     if (failed && 'thrown' in failed) throw failed.thrown
@@ -305,7 +346,8 @@ export const advance = (run, fresh, isTrial = false) => {
       if (ending) endRun(run, ending)
       else continueInNextEvent(run)
     }
-    // A thrown error is produced again, which records the steps before it. Any other failure, such as a limit, would only stop this attempt too.
+    // A thrown error is produced again, which records the steps before it. Any other failure, such
+    // as a limit, would only stop this attempt too.
     else if (stopped === undefined || stopped.isThrown) execute(run, fresh)
     else endRun(run, { state: 'failed', error: { ...errorOf(stopped), ...place } })
   } catch (thrown) {

@@ -1,11 +1,15 @@
-// The steps of a workflow's run. A step is whatever the function may await: a call, a request, a sleep or a signal. It is pending from `perform` until its
-// last outcome, or until it is dropped. This file sends nothing; dispatch.js does.
+// The steps of a workflow's run. A step is whatever the function may await: a call, a request, a
+// sleep or a signal. It is pending from `perform` until its last outcome, or until it is dropped.
+// This file sends nothing; dispatch.js does.
 //
-// A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the context that `send` was given.
+// A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the
+// context that `send` was given.
 //
 //   outcome  what a step's `take` gets: a result, an error, or a part of a streamed response
-//   dropped  of a step that ends without a journal entry of its own, such as a sleep that is over, or an aborted request
-//   context  in `send` and `abort`, the step's number, which returns with the answer. In `perform`, what the policy knows of the calling code
+//   dropped  of a step that ends without a journal entry of its own, such as a sleep that is over,
+//            or an aborted request
+//   context  in `send` and `abort`, the step's number, which returns with the answer. In `perform`,
+//            what the policy knows of the calling code
 //   policy   the code for races and cancellation under the run's revision of the rules (policy.js)
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Outcome, Step } from './formats.js' */
@@ -39,10 +43,12 @@ import { coded, measure, real, shortName, thrownPlaces } from './values.js'
  * @property {(outcome: Outcome) => void} take gets each outcome, until one lacks `more`
  * @property {number} retries by an operator
  * @property {boolean} isCleanup whether it continues after a cancellation
- * @property {boolean} [isStray] whether it was begun as a cleanup ended, and so does not count as cleanup (cleanups.js)
+ * @property {boolean} [isStray] whether it was begun as a cleanup ended, and so does not count as
+ *   cleanup (cleanups.js)
  * @property {CleanupWait} [wait] under revision 2: of a sleep or a `receive` that cleanup has begun
  * @property {PendingStep} [repeated] under these rules: the interrupted request that it repeats
- * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a response
+ * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a
+ *   response
  * @property {boolean} [hasOutcome] whether `take` has been called
  * @property {number} [timer] the id of the timer for `until`
  * @property {number} [waiters] how many wait for its promise, if they are counted
@@ -64,12 +70,17 @@ export const pending = new Map()
 export const unsent = new Set()
 /** Dropped requests, which the node has yet to be told to abort. @type {PendingStep[]} */
 export const aborted = []
-/** The steps that a cancellation holds back. They throw RUN_CANCELLED once the steps in flight have settled. @type {PendingStep[]} */
+/**
+ * The steps that a cancellation holds back. They throw RUN_CANCELLED once the steps in flight have
+ * settled. @type {PendingStep[]}
+ */
 export const held = []
 
 /**
- * The series of requests in progress, by their Idempotency-Key, each with the number of its first step. A series runs one function in the author's own
- * process (packages/interfaces/client/src/steps/caller.ts). Once its first request has been sent, a cancellation treats it as one call in flight.
+ * The series of requests in progress, by their Idempotency-Key, each with the number of its first
+ * step. A series runs one function in the author's own process
+ * (packages/interfaces/client/src/steps/caller.ts). Once its first request has been sent, a
+ * cancellation treats it as one call in flight.
  * @type {Map<string | undefined, number | undefined>}
  */
 export const series = new Map()
@@ -77,8 +88,8 @@ export const series = new Map()
 /** @param {string} key @param {() => Promise<unknown>} task makes the requests */
 export const inSeries = (key, task) => {
   if (execution.cancellation === undefined) series.set(key, undefined)
-  // Under revision 2 this promise is not traced (../old-data/marked/links.js), so the errors that the task
-  // catches do not turn the code after it into cleanup.
+  // Under revision 2 this promise is not traced (../old-data/marked/links.js), so the errors that
+  // the task catches do not turn the code after it into cleanup.
   const { promise, resolve, reject } = Promise.withResolvers()
   /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
   const end = (settle) => (result) => {
@@ -95,7 +106,10 @@ export const keepBegunSeries = () => {
     if (first === undefined || first > execution.sentBeforeCancellation) series.delete(key)
 }
 
-/** False once all code that awaited the step has stopped waiting, as after a lost race. @param {PendingStep} step */
+/**
+ * False once all code that awaited the step has stopped waiting, as after a lost race. @param
+ * {PendingStep} step
+ */
 export const isAttended = (step) => step.waiters !== 0
 
 /** @param {PendingStep} step */
@@ -112,7 +126,8 @@ export const throwHeld = () => {
 
 /**
  * Begins a step.
- * @param {Description} description @param {Progress['take']} take @param {Context} context of the code that asks for it
+ * @param {Description} description @param {Progress['take']} take @param {Context} context of the
+ *   code that asks for it
  * @returns {PendingStep}
  */
 export const perform = ({ content, ...described }, take, context = policy.context()) => {
@@ -141,7 +156,8 @@ export const perform = ({ content, ...described }, take, context = policy.contex
 /**
  * Begins a step, and returns a promise of its outcome. An error has the stack of this call.
  * @param {() => Description} describe what it throws rejects the promise
- * @param {new (executor: (resolve: (value: unknown) => void, reject: (error: unknown) => void) => void) => Promise<unknown>} Type
+ * @param {new (executor: (resolve: (value: unknown) => void, reject: (error: unknown) => void) =>
+ *   void) => Promise<unknown>} Type
  * @param {(step: PendingStep, reject: (error: unknown) => void) => void} [onBegun]
  */
 export const awaited = (describe, Type = NativePromise, onBegun = undefined) => {
@@ -176,7 +192,8 @@ export const conclude = (step, outcome) => {
 }
 
 /**
- * The idempotency key, by which a destination recognises the repetition of a step. It stays the same after a backup is restored.
+ * The idempotency key, by which a destination recognises the repetition of a step. It stays the
+ * same after a backup is restored.
  * @param {{ id: number, retries?: number, repeated?: PendingStep }} step @returns {string}
  */
 export const idempotencyKey = ({ id, retries, repeated }) =>

@@ -1,10 +1,12 @@
-// Records what the cancellation of a workflow's run has left undone or uncertain, for the run's status: refused steps, unanswered requests and failed
-// cleanup. The function sees none of it, so it is the same under all revisions of the rules.
+// Records what the cancellation of a workflow's run has left undone or uncertain, for the run's
+// status: refused steps, unanswered requests and failed cleanup. The function sees none of it, so
+// it is the same under all revisions of the rules.
 //
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 //   refused  of a step that the cancellation keeps from beginning
 //   told     of code that has got the error RUN_CANCELLED
-//   stray    a step that was begun as a cleanup ended, and so does not count as cleanup (cleanups.js)
+//   stray    a step that was begun as a cleanup ended, and so does not count as cleanup
+//            (cleanups.js)
 //   request  a step of `fetch`. Only these have `abort`, and only they and calls have `send`
 /** @import { Effects, Outcome, Run, Step } from './formats.js' */
 import { cancelled, effects, execution } from './execution.js'
@@ -35,13 +37,21 @@ const NOT_YET = [408, 409, 429, 502, 503, 504]
 /** The steps that were not begun, by their names. @type {Map<string, NotedStep>} */
 const refused = new Map()
 
-/** The requests that were sent and got no response, by their digests. @type {Map<string, NotedStep>} */
+/**
+ * The requests that were sent and got no response, by their digests. @type {Map<string, NotedStep>}
+ */
 const unanswered = new Map()
 
-/** The error of the latest step, if the code had caught the cancellation before, and that step was refused too. @type {Error | undefined} */
+/**
+ * The error of the latest step, if the code had caught the cancellation before, and that step was
+ * refused too. @type {Error | undefined}
+ */
 let lateRefusal
 
-/** The first failure of a cleanup that the function may have caught, with the effects of its entry. @type {{ thrown: unknown, effects: Effects } | undefined} */
+/**
+ * The first failure of a cleanup that the function may have caught, with the effects of its
+ * entry. @type {{ thrown: unknown, effects: Effects } | undefined}
+ */
 export let failedCleanup
 
 /** @param {unknown} thrown */
@@ -66,7 +76,10 @@ export const noteRefused = (step) => {
   if (step.send && refused.size < LISTED) refused.set(step.name, step)
 }
 
-/** Returns the error for a step that is refused now. A retry of an earlier step is expected, and no sign of cleanup. @param {NotedStep} step */
+/**
+ * Returns the error for a step that is refused now. A retry of an earlier step is expected, and no
+ * sign of cleanup. @param {NotedStep} step
+ */
 export const refusalOf = (step) => {
   const isRetry = refused.has(step.name) || unanswered.has(step.digest)
   const isLate = execution.isTold && step.send !== undefined && !isRetry
@@ -80,10 +93,14 @@ export const noteAdmitted = () => {
   lateRefusal = undefined
 }
 
-/** Records a step that ends after a cancellation without an outcome: as refused if it was not sent, or as an unanswered request. @param {NotedStep} step */
+/**
+ * Records a step that ends after a cancellation without an outcome: as refused if it was not sent,
+ * or as an unanswered request. @param {NotedStep} step
+ */
 export const noteInterrupted = (step) => {
-  // Steps are numbered in order. Those after `sentBeforeCancellation`, up to `lastStepBeforeCancellation`, had begun but were unsent when it came.
-  // A later step has been admitted in spite of the cancellation.
+  // Steps are numbered in order. Those after `sentBeforeCancellation`, up to
+  // `lastStepBeforeCancellation`, had begun but were unsent when it came. A later step has been
+  // admitted in spite of the cancellation.
   const wasSent =
     step.isCleanup ||
     step.id <= execution.sentBeforeCancellation ||
@@ -93,11 +110,16 @@ export const noteInterrupted = (step) => {
   else if (step.abort) unanswered.set(step.digest, step)
 }
 
-/** Whether a request with this outcome may or may not have taken effect. @param {Outcome} outcome */
+/**
+ * Whether a request with this outcome may or may not have taken effect. @param {Outcome} outcome
+ */
 export const isUnknown = ({ error, isInDoubt }) =>
   isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
 
-/** A conclusive response to the same request settles the earlier attempts too. @param {NotedStep} step a request @param {Outcome} outcome its first */
+/**
+ * A conclusive response to the same request settles the earlier attempts too. @param {NotedStep}
+ * step a request @param {Outcome} outcome its first
+ */
 export const noteAnswer = (step, outcome) => {
   if (outcome.isInDoubt) unanswered.set(step.digest, step)
   else if (isUnknown(outcome)) noteInterrupted(step)
@@ -116,7 +138,10 @@ const listOf = (steps) =>
 /** @returns {Pick<Run, 'refused' | 'unanswered'>} */
 export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unanswered) })
 
-/** The first few requests without a response, with short names, because each event stores them. @param {Run} run @param {Map<number, NotedStep>} pending */
+/**
+ * The first few requests without a response, with short names, because each event stores
+ * them. @param {Run} run @param {Map<number, NotedStep>} pending
+ */
 export const requestsInFlight = ({ sent }, pending) => {
   const steps = pending
     .values()
@@ -125,7 +150,9 @@ export const requestsInFlight = ({ sent }, pending) => {
   return listed.length === 0 ? undefined : listed
 }
 
-/** The run ends without its function, so the requests in flight get no response. @param {Run} run */
+/**
+ * The run ends without its function, so the requests in flight get no response. @param {Run} run
+ */
 export const noteAbandoned = (run) => {
   if (run.inFlight === undefined) return
   const earlier = run.unanswered?.filter(
@@ -134,7 +161,10 @@ export const noteAbandoned = (run) => {
   run.unanswered = [...(earlier ?? []), ...run.inFlight].slice(0, LISTED)
 }
 
-/** The `cleanupError` of a cancelled function that has ended in this way, or undefined if its cleanup has succeeded. @param {{ thrown?: unknown }} end */
+/**
+ * The `cleanupError` of a cancelled function that has ended in this way, or undefined if its
+ * cleanup has succeeded. @param {{ thrown?: unknown }} end
+ */
 export const failureOfCleanup = (end) => {
   if ('thrown' in end && !isOwnCancellation(end.thrown)) return { thrown: end.thrown }
   if (failedCleanup) return failedCleanup

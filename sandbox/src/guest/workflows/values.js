@@ -1,4 +1,5 @@
-// The values that pass between a workflow's function and its journal: their sizes and digests, arguments, durations, and errors.
+// The values that pass between a workflow's function and its journal: their sizes and digests,
+// arguments, durations, and errors.
 /** @import { Measured } from '../host.js' */
 /** @import { Arguments } from './formats.js' */
 import { host } from '../host.js'
@@ -55,8 +56,10 @@ export const shortened = (text) => text.slice(0, 2_048).toWellFormed()
 export const shortName = (name) => name.slice(0, 120).toWellFormed()
 
 /**
- * The messages of an error's causes. An SDK often says only that the connection has failed, and keeps the reason as `cause`, or Stripe's as `detail`.
- * @param {{ cause?: unknown, detail?: unknown }} thrown @param {string} told the message so far @returns {string}
+ * The messages of an error's causes. An SDK often says only that the connection has failed, and
+ * keeps the reason as `cause`, or Stripe's as `detail`.
+ * @param {{ cause?: unknown, detail?: unknown }} thrown @param {string} told the message so
+ *   far @returns {string}
  */
 const causesOf = (thrown, told, depth = 3) => {
   const cause = thrown.cause ?? thrown.detail
@@ -65,17 +68,24 @@ const causesOf = (thrown, told, depth = 3) => {
   return own + causesOf(cause, told + own, depth - 1)
 }
 
-/** Whether the error passes the test, or one that it wraps, as an SDK does. @type {(thrown: unknown, test: (error: object) => boolean, depth?: number) => boolean} */
+/**
+ * Whether the error passes the test, or one that it wraps, as an SDK does. @type {(thrown: unknown,
+ * test: (error: object) => boolean, depth?: number) => boolean}
+ */
 export const wraps = (thrown, test, depth = 3) => {
   const error = Object(thrown)
   if (test(error)) return true
-  // `Promise.any` gathers the errors of all its promises, and a disposal that fails hides the error before it.
+  // `Promise.any` gathers the errors of all its promises, and a disposal that fails hides the error
+  // before it.
   const inner =
     thrown instanceof AggregateError ? thrown.errors : [error.cause ?? error.detail ?? error.error]
   return depth > 0 && inner.some((one) => wraps(one, test, depth - 1))
 }
 
-/** Whether the error is this run's own cancellation. That of an awaited run has the property `run`. @param {unknown} thrown */
+/**
+ * Whether the error is this run's own cancellation. That of an awaited run has the property
+ * `run`. @param {unknown} thrown
+ */
 export const isOwnCancellation = (thrown) =>
   wraps(thrown, (error) => Object(error).code === 'RUN_CANCELLED' && !('run' in error))
 
@@ -88,13 +98,17 @@ const printed = (value) => {
   }
 }
 
-/** For the error of a call: where the method has failed. It is no property, because the code may put the error into a step. @type {WeakMap<object, unknown>} */
+/**
+ * For the error of a call: where the method has failed. It is no property, because the code may put
+ * the error into a step. @type {WeakMap<object, unknown>}
+ */
 export const thrownPlaces = new WeakMap()
 
 /** @param {unknown} thrown @returns {CodedFailure & { thrownAt?: unknown }} */
 export const errorOf = (thrown) => {
   const error = Object(thrown)
-  // A disposal has failed while another error was on its way, and this wrapper says nothing about either.
+  // A disposal has failed while another error was on its way, and this wrapper says nothing about
+  // either.
   if (error.name === 'SuppressedError' && error.error instanceof Error) return errorOf(error.error)
   const { code, message = thrown, name } = error
   const isCoded = typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code)

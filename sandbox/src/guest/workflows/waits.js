@@ -1,10 +1,13 @@
-// `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and send nothing.
-// `rules` is the run's revision of the rules (policy.js).
+// `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and
+// send nothing. `rules` is the run's revision of the rules (policy.js).
 //
-//   Turns     a generator of tasks. After each task, the function runs until it waits again (inputs.js)
-//   policy    the code for races and cancellation under the run's rules (policy.js). It chooses the class of a wait's promise, and counts who awaits that
+//   Turns     a generator of tasks. After each task, the function runs until it waits again
+//             (inputs.js)
+//   policy    the code for races and cancellation under the run's rules (policy.js). It chooses the
+//             class of a wait's promise, and counts who awaits that
 //   attended  of a wait that has not lost a race
-//   parked    of a wait that has lost a race: it takes no signal and has no timer, until it is awaited again
+//   parked    of a wait that has lost a race: it takes no signal and has no timer, until it is
+//             awaited again
 /** @import { Entry, Signal } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
 /** @import { Description, PendingStep } from './steps.js' */
@@ -23,7 +26,10 @@ export const startTimer = (step) => {
   if (step.until !== undefined) step.timer = addTimer(step.until - now, () => conclude(step, {}))
 }
 
-/** Ends the wait when the signal aborts. @param {PendingStep} step @param {AbortSignal} signal @param {(error: unknown) => void} reject */
+/**
+ * Ends the wait when the signal aborts. @param {PendingStep} step @param {AbortSignal}
+ * signal @param {(error: unknown) => void} reject
+ */
 const abortWith = (step, signal, reject) => {
   const abort = () => {
     drop(step)
@@ -81,7 +87,10 @@ const signalsOf = (wanted) => {
   return { name: names.join(', '), names, content: names }
 }
 
-/** @param {unknown} wanted a name, or several @param {{ timeout?: unknown, signal?: AbortSignal }} options */
+/**
+ * @param {unknown} wanted a name, or several @param {{ timeout?: unknown, signal?: AbortSignal }}
+ *   options
+ */
 export const receive = (wanted, options = {}) =>
   wait(() => {
     const named = signalsOf(wanted)
@@ -94,10 +103,16 @@ export const receive = (wanted, options = {}) =>
     return { kind: 'receive', ...named, until, isWait: true }
   }, options)
 
-/** Hands over waiting signals, the oldest first. The function runs after each, which may decide a race. @returns {Turns} */
+/**
+ * Hands over waiting signals, the oldest first. The function runs after each, which may decide a
+ * race. @returns {Turns}
+ */
 export function* deliverSignals() {
   while (signals.size > 0 && !execution.end) {
-    /** The newest step for each name, or the oldest before revision 3. @type {Map<string, PendingStep>} */
+    /**
+     * The newest step for each name, or the oldest before revision 3. @type {Map<string,
+     * PendingStep>}
+     */
     const byName = new Map()
     for (const step of pending.values())
       if (step.kind === 'receive' && isAttended(step))

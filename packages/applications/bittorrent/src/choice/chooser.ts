@@ -1,12 +1,16 @@
-// Lets a chooser decide which peers each client is offered. The swarms stay in their store, which supplies the candidates. So one chooser
-// serves the DHT and the trackers, needs no quorum, and can be replaced while the swarms live on.
+// Lets a chooser decide which peers each client is offered. The swarms stay in their store, which
+// supplies the candidates. So one chooser serves the DHT and the trackers, needs no quorum, and can
+// be replaced while the swarms live on.
 import type { TrackerClient } from '@halley/aso'
 import { type Endpoint, otherFamily, showEndpoint } from '@halley/mainline'
 import { defined, type LruMap } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
 import type { Offer, PeerQuery, SwarmPeer, Swarms } from '../swarms.ts'
 
-/** The peers for a client, at most `client.wanted`. A list may come with the seconds until the client's next announcement. */
+/**
+ * The peers for a client, at most `client.wanted`. A list may come with the seconds until the
+ * client's next announcement.
+ */
 export type Choice = SwarmPeer[] & Pick<Offer, 'interval'>
 
 export interface Chooser extends Pick<Swarms, 'timing'> {
@@ -74,8 +78,8 @@ export function drawFrom<Found>(
   { family, seedsFirst }: PeerQuery,
   sample?: number
 ): Found {
-  // No peer has port 0, so the client's own record is included, and a sample needs room for it. A sample is drawn as an answer would be,
-  // or a seed's would be half seeds.
+  // No peer has port 0, so the client's own record is included, and a sample needs room for it. A
+  // sample is drawn as an answer would be, or a seed's would be half seeds.
   const query =
     sample === undefined ? { max: CANDIDATES } : { max: sample + 1, ...defined({ seedsFirst }) }
   return store.peers(
@@ -85,7 +89,10 @@ export function drawFrom<Found>(
   )
 }
 
-/** @param known peers of the swarm. A lookup in the DHT need not say whether the client seeds, but its last announcement may have. */
+/**
+ * @param known peers of the swarm. A lookup in the DHT need not say whether the client seeds, but
+ *   its last announcement may have.
+ */
 export function clientOf(
   { ip, port }: Endpoint,
   want: PeerQuery,

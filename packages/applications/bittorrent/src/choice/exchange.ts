@@ -1,4 +1,5 @@
-// What a tracker object is told about the candidates, and what its answer means. tracker-object.ts runs the object in between.
+// What a tracker object is told about the candidates, and what its answer means. tracker-object.ts
+// runs the object in between.
 import { isIP } from 'node:net'
 import type { TrackerClient, TrackerPeer } from '@halley/aso'
 import { canonicalIp, familyOf, ipBytes, showEndpoint, writeIp } from '@halley/mainline'
@@ -10,12 +11,14 @@ import type { SwarmPeer } from '../swarms.ts'
 import { INTERVAL_SECONDS } from '../tracker/limits.ts'
 import type { Choice } from './chooser.ts'
 
-/** With this many characters, a reason fits into a UDP packet, and into the status line of a client. */
+/**
+ * With this many characters, a reason fits into a UDP packet, and into the status line of a client.
+ */
 const REASON_LENGTH = 200
 
 /**
- * The candidates as the object sees them, shuffled. Those that the client probably cannot reach come last, so
- * that they do not crowd out the others if the object takes the first few.
+ * The candidates as the object sees them, shuffled. Those that the client probably cannot reach
+ * come last, so that they do not crowd out the others if the object takes the first few.
  */
 export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]): TrackerPeer[] {
   const own = ipBytes(client.ip)

@@ -1,6 +1,6 @@
-// Lets a tracker object decide before a client of the DHT is stored. A client usually looks a swarm up before
-// it announces itself, and the verdict on the lookup then counts. But a token is valid for every swarm, so
-// the object is asked about an announcement that follows no lookup.
+// Lets a tracker object decide before a client of the DHT is stored. A client usually looks a swarm
+// up before it announces itself, and the verdict on the lookup then counts. But a token is valid
+// for every swarm, so the object is asked about an announcement that follows no lookup.
 import { steadyMs } from '@halley/clock'
 import { type Endpoint, familyOf, showEndpoint } from '@halley/mainline'
 import { LruMap } from '@halley/model'
@@ -56,13 +56,17 @@ export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Sw
       const isAdmitted = isRecent
         ? verdict.isAdmitted
         : await ask(infoHash, peer, what).catch(admitsDespite)
-      // A refused client gets no error, which would make it drop this gateway for its other torrents too.
+      // A refused client gets no error, which would make it drop this gateway for its other
+      // torrents too.
       if (isAdmitted) await chosen.announce(infoHash, peer, what)
     }
   }
 }
 
-/** A client for which the object has failed is stored, or a mistake would empty all swarms. @throws the error if the object was not asked */
+/**
+ * A client for which the object has failed is stored, or a mistake would empty all swarms.
+ * @throws the error if the object was not asked
+ */
 function admitsDespite(error: unknown): boolean {
   if (isOutage(error) || !(error instanceof BittorrentError)) throw error
   return !isRefusal(error)

@@ -1,19 +1,26 @@
-// Chooses near peers for the clients of the UDP and HTTP trackers (`--tracker-proximity`). libtorrent asks for 200 peers and dials them in
-// its own order, so an answer has to leave the far ones out.
+// Chooses near peers for the clients of the UDP and HTTP trackers (`--tracker-proximity`).
+// libtorrent asks for 200 peers and dials them in its own order, so an answer has to leave the far
+// ones out.
 //
-// The gateway serves as a landmark: neighbours are about equally far from it. A far gateway cannot tell them from peers at the same
-// distance in another direction. So it answers late, and a client that announces at all gateways first dials what the near one has chosen.
+// The gateway serves as a landmark: neighbours are about equally far from it. A far gateway cannot
+// tell them from peers at the same distance in another direction. So it answers late, and a client
+// that announces at all gateways first dials what the near one has chosen.
 import { setTimeout } from 'node:timers/promises'
 import type { TrackerClient } from '@halley/aso'
 import { PROXIMITY } from '../mainline/limits.ts'
 import type { SwarmPeer } from '../swarms.ts'
 import type { Chooser } from './chooser.ts'
 
-/** How much longer one gateway's round of the ledger may take than another's: several round trips between continents. */
+/**
+ * How much longer one gateway's round of the ledger may take than another's: several round trips
+ * between continents.
+ */
 const HEAD_START_MS = 1_000
 /** A client with fewer neighbours gets the next nearest peers too. */
 const MIN_PEERS = 4
-/** Chosen peers for each random one. The random ones keep the swarm from falling apart into regions. */
+/**
+ * Chosen peers for each random one. The random ones keep the swarm from falling apart into regions.
+ */
 const CHOSEN_PER_RANDOM = 8
 
 export const NEAR_PEERS: Chooser = {

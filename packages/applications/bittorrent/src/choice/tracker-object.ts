@@ -1,5 +1,6 @@
-// Loads the operator's tracker object, and runs it as a chooser (chooser.ts) in a sandbox of this gateway. An object that keeps its peers itself
-// is only loaded here: it runs where its swarm is stored (../swarm/keeper.ts).
+// Loads the operator's tracker object, and runs it as a chooser (chooser.ts) in a sandbox of this
+// gateway. An object that keeps its peers itself is only loaded here: it runs where its swarm is
+// stored (../swarm/keeper.ts).
 
 import { randomUUID } from 'node:crypto'
 import type { TrackerClient, TrackerRequest } from '@halley/aso'
@@ -44,7 +45,10 @@ const LIMITS = {
 const STATES_BYTES = 16 * 1_024 * 1_024
 /** What a state takes besides its content. */
 const ENTRY_BYTES = 200
-/** A run that exceeds a limit with a larger state is repeated without that state. With a smaller one, the code is at fault. */
+/**
+ * A run that exceeds a limit with a larger state is repeated without that state. With a smaller
+ * one, the code is at fault.
+ */
 const LARGE_STATE_BYTES = 4_096
 const EXCEEDED = new Set([
   'STATE_TOO_LARGE',
@@ -53,8 +57,9 @@ const EXCEEDED = new Set([
   'STEPS_EXCEEDED'
 ])
 /**
- * A short run is cheapest in the node's thread, where the sandbox runs deployed code. But it gives long runs of such code a low priority, which
- * would stall all swarms on a busy machine. So a run counts as deployed only if its input is small, and the run before it was short.
+ * A short run is cheapest in the node's thread, where the sandbox runs deployed code. But it gives
+ * long runs of such code a low priority, which would stall all swarms on a busy machine. So a run
+ * counts as deployed only if its input is small, and the run before it was short.
  */
 const SHORT = { peers: 200, stateBytes: 16_384, steps: 250_000 }
 
@@ -64,7 +69,9 @@ const ALWAYS_DUAL_STACK =
   'remove "dualStack": objects always serve both IP versions. To keep them apart, have perClient, and return only peers of the version of client.ip'
 const SEES_IPV6 = `. The peers have both IP versions; to ignore IPv6, use peers.filter(({ ip }) => !ip.includes(':'))`
 
-/** What `perClient` may have. Objects may say that they are `strict` and `dualStack`, which all are. */
+/**
+ * What `perClient` may have. Objects may say that they are `strict` and `dualStack`, which all are.
+ */
 interface Options {
   readonly sample?: number
   readonly strict?: unknown
@@ -85,13 +92,17 @@ export interface RunnerOptions {
   onLog?(lines: string): void
   /** Called when a swarm's state has outgrown the limits. */
   onReset?(message: string): void
-  /** Called once, when the object first keeps a swarm empty by a refusal that its client is not told. */
+  /**
+   * Called once, when the object first keeps a swarm empty by a refusal that its client is not
+   * told.
+   */
   onLockout?(message: string): void
 }
 
 /**
  * Reads what the code declares, and tries it on a sample swarm if it is a chooser.
- * @param isDeploy refuses an object that has probably forgotten `perClient`, and would take the swarms out of the tables
+ * @param isDeploy refuses an object that has probably forgotten `perClient`, and would take the
+ *   swarms out of the tables
  * @throws HalleyError CODE_INVALID
  */
 export async function checkTrackerCode(
@@ -118,7 +129,8 @@ function declarationsOf(
 ): Omit<TrackerCode, 'code'> {
   const state = decodeValue(stored) as Record<string, Value | undefined>
   const hasOnUpdate = handlers.includes('onUpdate')
-  // Any other field may be the state of an existing object, and so may this one if the object keeps its peers.
+  // Any other field may be the state of an existing object, and so may this one if the object keeps
+  // its peers.
   const options = !hasOnUpdate && isPlainObject(state.perClient) ? state.perClient : undefined
   const { sample = CANDIDATES, strict, dualStack, ...unknown } = (options ?? {}) as Options
   const [misspelt] = Object.keys(unknown)
@@ -202,8 +214,10 @@ export class ObjectChooser implements Chooser {
   }
 
   /**
-   * A client for which the object fails is offered nobody, since the object may be there to hide peers.
-   * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, and TRACKER_REFUSED if the object refuses the client
+   * A client for which the object fails is offered nobody, since the object may be there to hide
+   * peers.
+   * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, and TRACKER_REFUSED if the object refuses
+   *   the client
    */
   async choose(
     infoHash: Uint8Array,
@@ -279,7 +293,8 @@ export class ObjectChooser implements Chooser {
     if (logs.length > 0) this.#options.onLog?.(logs.join('; '))
     const answer = readReply(outcome.reply, client)
     if (answer instanceof BittorrentError) this.#noteRefusal(request, answer.message)
-    // A client that wants no peers is offered none, so it must not use up the object's turns or quotas.
+    // A client that wants no peers is offered none, so it must not use up the object's turns or
+    // quotas.
     if (client.wanted === 0) return answer
     if (outcome.stateChanged || outcome.localChanged) this.#keep(infoHash, outcome)
     return answer
@@ -294,7 +309,9 @@ export class ObjectChooser implements Chooser {
     )
   }
 
-  /** The state stays in CBOR, because decoding and encoding it would cost more than most policies. */
+  /**
+   * The state stays in CBOR, because decoding and encoding it would cost more than most policies.
+   */
   async #run(
     event: Pick<SandboxEvent, 'type' | 'caller'>,
     state?: State,

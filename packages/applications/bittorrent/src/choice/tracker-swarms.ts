@@ -1,5 +1,5 @@
-// The trackers' table of swarms, with a chooser in front of it. Near peers are chosen once the client is stored. A tracker object may refuse the
-// client, so it is asked first.
+// The trackers' table of swarms, with a chooser in front of it. Near peers are chosen once the
+// client is stored. A tracker object may refuse the client, so it is asked first.
 import {
   compactList,
   type Endpoint,
@@ -70,7 +70,8 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
         const what = isRefusal(verdict) ? LEAVES : announcementOf(interval)
         return { verdict, stored: storeAtOnce(table, infoHash, peer, what) }
       }
-      // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused one is neither stored nor renewed.
+      // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused
+      // one is neither stored nor renewed.
       const applyQuietly = (verdict: Verdict) =>
         isRefusal(verdict) ? { verdict: [], stored: undefined } : apply([])
       const needsVerdict =
@@ -96,7 +97,10 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
   }
 }
 
-/** A client that has announced itself by both IP versions is one candidate, so that the object can count clients. */
+/**
+ * A client that has announced itself by both IP versions is one candidate, so that the object can
+ * count clients.
+ */
 function candidatesFor(
   { sample }: ObjectChooser,
   table: SwarmTable,
@@ -115,7 +119,11 @@ function candidatesFor(
 
 const LEAVES: Announcement = { event: 'stopped' }
 
-/** The next run of the object has to see the change, and cannot wait for the round that makes it durable. @returns the outage, if there is one */
+/**
+ * The next run of the object has to see the change, and cannot wait for the round that makes it
+ * durable.
+ * @returns the outage, if there is one
+ */
 async function storeAtOnce(
   table: SwarmTable,
   infoHash: Uint8Array,

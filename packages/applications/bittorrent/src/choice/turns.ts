@@ -1,9 +1,13 @@
-// The queue of the clients that wait for a chooser. Swarms take turns, so a swarm with a costly policy delays mostly itself. One client is served at a
-// time, so that each run sees the state and the peers that the last one left.
+// The queue of the clients that wait for a chooser. Swarms take turns, so a swarm with a costly
+// policy delays mostly itself. One client is served at a time, so that each run sees the state and
+// the peers that the last one left.
 import { type Holder, Shares } from '@halley/membership'
 import { Backlog, FRESH_MS, type Load, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
 
-/** A client takes a slot, and one more for every 50 candidates that wait with it. One swarm may have two thirds. */
+/**
+ * A client takes a slot, and one more for every 50 candidates that wait with it. One swarm may have
+ * two thirds.
+ */
 export const SLOTS = 32_000
 const CANDIDATES_PER_SLOT = 50
 
@@ -27,8 +31,9 @@ export class Turns {
   }
 
   /**
-   * No policy runs for FRESH_MS, so a run that takes longer has stalled: the sandbox is starting, or the process gets no CPU. That time does not count
-   * towards the wait of the other clients, or a gateway with only two of them would refuse one.
+   * No policy runs for FRESH_MS, so a run that takes longer has stalled: the sandbox is starting,
+   * or the process gets no CPU. That time does not count towards the wait of the other clients, or
+   * a gateway with only two of them would refuse one.
    */
   get #stallMs(): number {
     if (this.#runningSince === undefined) return 0

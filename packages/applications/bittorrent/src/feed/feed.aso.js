@@ -1,5 +1,5 @@
-// feed.aso.js: the ordered object that numbers the entries of the trackers' feed (feed.ts). Each batch is a row, under the position of its
-// last entry. Gateways read the rows directly.
+// feed.aso.js: the ordered object that numbers the entries of the trackers' feed (feed.ts). Each
+// batch is a row, under the position of its last entry. Gateways read the rows directly.
 const batches = comet.rows.within('batch/')
 /** For each source, the number of its last entry that is in the feed. */
 const sources = comet.rows.within('source/')
@@ -10,7 +10,8 @@ const ROW_BYTES = 100
 export default {
   length: 0,
   bytes: 0,
-  // A batch is appended only if its sender knows how far the source has got, so a batch that is sent twice is appended once.
+  // A batch is appended only if its sender knows how far the source has got, so a batch that is
+  // sent twice is appended once.
   onUpdate({ source, batch }) {
     if (typeof source !== 'string') return null
     if (batch !== undefined && batch.after === (sources.get(source) ?? 0)) {

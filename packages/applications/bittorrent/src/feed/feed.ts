@@ -1,10 +1,12 @@
-// The feed: a numbered list of entries from which a private tracker's web site learns what each user has uploaded, downloaded and seeded
-// of each torrent. An entry takes two steps:
+// The feed: a numbered list of entries from which a private tracker's web site learns what each
+// user has uploaded, downloaded and seeded of each torrent. An entry takes two steps:
 //
-// 1. It is written to the ledger (../ledger/ledger.ts) together with the report that caused it, so a crash keeps both or neither, and an
-//    announcement never waits for a majority. Each start of a gateway is a source, which numbers its entries.
-// 2. It is published: appended to an ordered object (feed.aso.js), which gives it its position, and takes each number of a source once.
-//    Every gateway has all entries in its ledger, so any of them can publish those of a gateway that has crashed.
+// 1. It is written to the ledger (../ledger/ledger.ts) together with the report that caused it, so
+//    a crash keeps both or neither, and an announcement never waits for a majority. Each start of a
+//    gateway is a source, which numbers its entries.
+// 2. It is published: appended to an ordered object (feed.aso.js), which gives it its position, and
+//    takes each number of a source once. Every gateway has all entries in its ledger, so any of
+//    them can publish those of a gateway that has crashed.
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
@@ -17,7 +19,10 @@ import { KEY_BYTES, keyBytes, keyText } from '../policy/keys.ts'
 import { Serial } from '../shared-map.ts'
 import { type Totals, totalsAt, writeTotals } from '../table/sessions.ts'
 
-/** The amounts are increases. A negative amount corrects an increase that two gateways have both credited. */
+/**
+ * The amounts are increases. A negative amount corrects an increase that two gateways have both
+ * credited.
+ */
 export interface FeedEntry {
   /** 1 for the first entry of the feed, and one more for each. */
   readonly position: number
@@ -99,10 +104,14 @@ export class Feed {
     this.#ledger.write(this.#entries)
   }
 
-  /** Publishes the entries of all gateways. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, and HalleyError */
+  /**
+   * Publishes the entries of all gateways.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, and HalleyError
+   */
   publish(): Promise<void> {
     return this.#publishing.run(async () => {
-      // An entry that is not durable yet must wait. After a crash, its client would be credited again.
+      // An entry that is not durable yet must wait. After a crash, its client would be credited
+      // again.
       let durable: (readonly [string, number])[] = []
       await this.#ledger.commit(() => {
         durable = [...this.#entries.sources].map(([source, { last }]) => [source, last])
@@ -111,7 +120,10 @@ export class Feed {
     })
   }
 
-  /** @param after a position; without it, the page begins with the oldest entry that is kept @throws ModelError REQUEST_INVALID */
+  /**
+   * @param after a position; without it, the page begins with the oldest entry that is kept
+   * @throws ModelError REQUEST_INVALID
+   */
   async read(after: number | undefined, limit: number): Promise<FeedPage> {
     await this.publish()
     const entries: FeedEntry[] = []
@@ -134,7 +146,10 @@ export class Feed {
     return { entries, next: next ?? 0 }
   }
 
-  /** The entries of the batch that holds this position, and all later ones. A batch is a row, named by the position of its last entry. */
+  /**
+   * The entries of the batch that holds this position, and all later ones. A batch is a row, named
+   * by the position of its last entry.
+   */
   async *#from(position: number): AsyncGenerator<FeedEntry> {
     const range = { prefix: BATCH_PREFIX, start: BATCH_PREFIX + String(position).padStart(16, '0') }
     for (let after: string | undefined; ;) {
@@ -158,7 +173,8 @@ export class Feed {
     const progress = this.#entries.sources.get(source) as Progress
     if (progress.published >= last) return
     for (let after = await this.#send({ source }); ;) {
-      // The object's number is lower than one that it has confirmed only if the object was restored from a backup.
+      // The object's number is lower than one that it has confirmed only if the object was restored
+      // from a backup.
       progress.published = Math.max(progress.published, after)
       const records = this.#entries.batch(source, progress.published, last)
       const count = records.length / ENTRY_BYTES
@@ -175,7 +191,10 @@ export class Feed {
     }
   }
 
-  /** Appends a batch, or without one only asks. Deploys the object at first use. @returns the number of the source's last entry in the feed */
+  /**
+   * Appends a batch, or without one only asks. Deploys the object at first use.
+   * @returns the number of the source's last entry in the feed
+   */
   async #send(value: Value & {}): Promise<number> {
     const put = () => this.#store.put(KEY, { value, update: true })
     const answer = await put().catch(unlessAbsent)
@@ -197,8 +216,10 @@ interface Progress {
 }
 
 /**
- * The entries in the ledger. One expires as soon as it is known to be published. A `row` is a record's offset in `bytes`, or 0 for none. A new record is
- * assembled in `draft`, which `Ledger.write` stores. The table calls `tally` for each record that comes or goes, from any gateway.
+ * The entries in the ledger. One expires as soon as it is known to be published. A `row` is a
+ * record's offset in `bytes`, or 0 for none. A new record is assembled in `draft`, which
+ * `Ledger.write` stores. The table calls `tally` for each record that comes or goes, from any
+ * gateway.
  */
 class Entries extends Table {
   readonly sources = new Map<string, Progress>()
@@ -207,7 +228,10 @@ class Entries extends Table {
     super({ type: 6, keyBytes: ENTRY.at, recordBytes: ENTRY.expiry + 4 })
   }
 
-  /** Consecutive entries of a source after a number, without their keys. They end where a page of a log could not be read yet. */
+  /**
+   * Consecutive entries of a source after a number, without their keys. They end where a page of a
+   * log could not be read yet.
+   */
   batch(source: string, after: number, last: number): Buffer {
     const key = Buffer.alloc(ENTRY.at, source, 'hex')
     const records: Buffer[] = []
@@ -241,7 +265,10 @@ class Entries extends Table {
   }
 }
 
-/** @param record where the entry's record would begin, which may be negative: a batch omits the key in front of each */
+/**
+ * @param record where the entry's record would begin, which may be negative: a batch omits the key
+ *   in front of each
+ */
 function entryAt(bytes: Buffer, record: number, position: number): FeedEntry {
   const [uploaded, downloaded] = totalsAt(bytes, record + ENTRY.bytes)
   const [seedingSeconds, completed] = totalsAt(bytes, record + ENTRY.seeding)

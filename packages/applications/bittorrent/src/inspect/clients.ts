@@ -1,5 +1,5 @@
-// Names a client's program by the first three bytes of its peer id (BEP 20), or by the `v` of its DHT
-// query. Clients choose both, so only the names in this table occur.
+// Names a client's program by the first three bytes of its peer id (BEP 20), or by the `v` of its
+// DHT query. Clients choose both, so only the names in this table occur.
 const PREFIXES: Readonly<Record<string, readonly string[]>> = {
   aria2: ['A2-'],
   BiglyBT: ['-BI'],

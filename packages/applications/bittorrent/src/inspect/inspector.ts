@@ -1,5 +1,6 @@
-// Shows the operator the swarms that the trackers and the DHT serve: the busiest ones, all of them, given
-// ones, and the peers of one. Objects are read past the gateway's cache, which stays as clients need it.
+// Shows the operator the swarms that the trackers and the DHT serve: the busiest ones, all of them,
+// given ones, and the peers of one. Objects are read past the gateway's cache, which stays as
+// clients need it.
 import type { HalleyNode } from 'halley'
 import { invalid } from '../errors.ts'
 import type { Rules } from '../policy/rules.ts'
@@ -83,8 +84,9 @@ export class Inspector {
   }
 
   /**
-   * The swarms that may be among the busiest. Objects have no index by size, and reading all of them would
-   * take too long. So these are the largest in the gateway's cache, and the first that its node stores.
+   * The swarms that may be among the busiest. Objects have no index by size, and reading all of
+   * them would take too long. So these are the largest in the gateway's cache, and the first that
+   * its node stores.
    */
   async #candidates({ table, keeper }: Source, limit: number) {
     if (keeper === undefined) return { hashes: table?.index.busiest(limit) ?? [], isComplete: true }

@@ -1,8 +1,9 @@
-// Lists all swarms of the network, a page at a time. The order does not depend on their counts, so a
-// swarm that lasts is listed once, however its peers change.
+// Lists all swarms of the network, a page at a time. The order does not depend on their counts, so
+// a swarm that lasts is listed once, however its peers change.
 //
-// Each source (source.ts) has two stages: the swarms that have peers in its objects, and then the rest
-// of its table. A node has only some of the objects, so an export of the network finds their keys.
+// Each source (source.ts) has two stages: the swarms that have peers in its objects, and then the
+// rest of its table. A node has only some of the objects, so an export of the network finds their
+// keys.
 import { eachOf } from '@halley/clock'
 import { compareBits64, type Key, parseKey, positionOf } from '@halley/model'
 import type { HalleyNode } from 'halley'
@@ -80,7 +81,8 @@ async function stepInObjects(
   const { keeper } = source
   if (keeper === undefined) return { swarms: [] }
   const { objects, silent, unread, next } = await node.export(page)
-  // An export goes by position. Its page may end elsewhere when it is read again for its other swarms.
+  // An export goes by position. Its page may end elsewhere when it is read again for its other
+  // swarms.
   const byPosition = (a: Key, b: Key) => compareBits64(positionOf(a), positionOf(b))
   const roots = objects
     .map(({ key }) => key as Key)

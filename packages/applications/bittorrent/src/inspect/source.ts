@@ -1,5 +1,6 @@
-// Reads the counts and the peers of one swarm for the operator. The trackers are one source of swarms,
-// and the DHT is another. Each has its peers in a table, in objects, or in both (../stores.ts).
+// Reads the counts and the peers of one swarm for the operator. The trackers are one source of
+// swarms, and the DHT is another. Each has its peers in a table, in objects, or in both
+// (../stores.ts).
 import { defined } from '@halley/model'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
 import { sumCounts } from '../swarm/swarm.ts'

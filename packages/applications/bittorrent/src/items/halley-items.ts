@@ -1,8 +1,10 @@
-// Stores the items of BitTorrent's DHT (BEP 44, see item.ts) as Halley objects that run item.aso.js. Every gateway therefore sees the same
-// items, and a compare-and-swap works across all of them, because an object handles one event at a time.
+// Stores the items of BitTorrent's DHT (BEP 44, see item.ts) as Halley objects that run
+// item.aso.js. Every gateway therefore sees the same items, and a compare-and-swap works across all
+// of them, because an object handles one event at a time.
 //
-// Signatures are checked twice. The object checks what is put. This module checks what is read, because anybody may put any object under a
-// free key, and because an item's DHT key (its target) is a SHA-1 hash, which handlers cannot compute.
+// Signatures are checked twice. The object checks what is put. This module checks what is read,
+// because anybody may put any object under a free key, and because an item's DHT key (its target)
+// is a SHA-1 hash, which handlers cannot compute.
 
 import { readFileSync } from 'node:fs'
 import type { HalleyNode, Value } from 'halley'
@@ -67,7 +69,10 @@ export class HalleyItems implements Items {
     }
   }
 
-  /** Finds out why a put was refused, by comparing it with the stored item. The object itself gives no reason. */
+  /**
+   * Finds out why a put was refused, by comparing it with the stored item. The object itself gives
+   * no reason.
+   */
   async #reason(
     target: Uint8Array,
     { seq = 0 }: Item,

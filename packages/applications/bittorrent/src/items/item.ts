@@ -1,6 +1,7 @@
-// The items that clients can store in BitTorrent's DHT (BEP 44), and their signatures. An item's key is called its target. An immutable
-// item is a bencoded value whose target is the hash of that value. A mutable item's target is the hash of a public key; the key's owner
-// signs each version and gives it a higher sequence number.
+// The items that clients can store in BitTorrent's DHT (BEP 44), and their signatures. An item's
+// key is called its target. An immutable item is a bencoded value whose target is the hash of that
+// value. A mutable item's target is the hash of a public key; the key's owner signs each version
+// and gives it a higher sequence number.
 import { createHash, createPublicKey, verify } from 'node:crypto'
 
 export interface Item {
@@ -14,7 +15,10 @@ export interface Item {
 }
 
 export interface StoredItem extends Item {
-  /** When it was last put, in milliseconds since 1970. A put of the same item within ten minutes does not count. */
+  /**
+   * When it was last put, in milliseconds since 1970. A put of the same item within ten minutes
+   * does not count.
+   */
   readonly heardAt?: number
 }
 
@@ -35,7 +39,9 @@ export function targetOf({ v, k, salt }: Item): Buffer {
   return hash.digest()
 }
 
-/** Whether the item belongs to the target by its hash, and has a valid signature if it is mutable. */
+/**
+ * Whether the item belongs to the target by its hash, and has a valid signature if it is mutable.
+ */
 export function isAuthentic(item: Item, target: Uint8Array): boolean {
   if (!targetOf(item).equals(target)) return false
   return item.k === undefined || isSigned(item)

@@ -1,19 +1,21 @@
-// The ledger replicates the trackers' tables between the gateways, which are the nodes that serve BitTorrent clients. Every gateway has all
-// tables in memory. It appends its changes to its own log, which is stored in Halley (log.ts), and merges the logs of all others into its
-// tables (table.ts). So the tables survive the loss of any gateway.
+// The ledger replicates the trackers' tables between the gateways, which are the nodes that serve
+// BitTorrent clients. Every gateway has all tables in memory. It appends its changes to its own
+// log, which is stored in Halley (log.ts), and merges the logs of all others into its tables
+// (table.ts). So the tables survive the loss of any gateway.
 //
-// An object for each swarm would cost a put and a get for each announcement of a small swarm. Here all requests that arrive within 20 ms
-// share one round:
+// An object for each swarm would cost a put and a get for each announcement of a small swarm. Here
+// all requests that arrive within 20 ms share one round:
 //
 //   read the other logs ─► make the changes ─► write this log ─► answer
 //
-// A change of `commit` is on W disks before its answer, and every later round anywhere sees it. But a
-// write costs a disk some tens of KB, however little has changed. So peers, who announce again anyway,
-// use `commitLazily`: beyond WRITE_RATE, their round leaves its write to a later one.
-// If rounds fail, peers are changed in memory only (`commitSoft`), and a compaction logs them once the network is back.
+// A change of `commit` is on W disks before its answer, and every later round anywhere sees it. But
+// a write costs a disk some tens of KB, however little has changed. So peers, who announce again
+// anyway, use `commitLazily`: beyond WRITE_RATE, their round leaves its write to a later one.
+// If rounds fail, peers are changed in memory only (`commitSoft`), and a compaction logs them once
+// the network is back.
 //
-// Each start of a gateway begins a new log, called a run. It takes over its node's earlier runs, and those of gateways that are gone: the
-// next compaction copies their records, and deletes them.
+// Each start of a gateway begins a new log, called a run. It takes over its node's earlier runs,
+// and those of gateways that are gone: the next compaction copies their records, and deletes them.
 import { hash, randomBytes } from 'node:crypto'
 import { every, steadyMs } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
@@ -31,7 +33,10 @@ export type LedgerNode = LogNode & Pick<HalleyNode, 'id'>
 /** The type of records that are passed on, and belong to no table. */
 const MESSAGE = 0
 
-/** The runs that are still being written, by node. A program may start several gateways on one node, which must not take over each other. */
+/**
+ * The runs that are still being written, by node. A program may start several gateways on one node,
+ * which must not take over each other.
+ */
 const RUNNING = new WeakMap<LedgerNode, Set<string>>()
 
 /** The log of another run. */
@@ -56,7 +61,9 @@ export class Ledger {
   readonly #clock: () => number
   readonly #counts: BittorrentCounts
   readonly #run = randomBytes(8).toString('hex')
-  /** The list of runs, which tells the gateways what logs to read. It maps each run to its gateway. */
+  /**
+   * The list of runs, which tells the gateways what logs to read. It maps each run to its gateway.
+   */
   readonly #runs: SharedMap
   readonly #log: LogWriter
   readonly #foreign = new Map<string, ForeignLog>()
@@ -88,7 +95,10 @@ export class Ledger {
   /** Whether the other logs have been read once. */
   #isLoaded = false
   #isStopped = false
-  /** Whether this run's entry in the list of runs has to be written, so that other gateways read its log. */
+  /**
+   * Whether this run's entry in the list of runs has to be written, so that other gateways read its
+   * log.
+   */
   #isUnlisted = false
 
   #compaction: Generator<void, void> | undefined
@@ -131,8 +141,9 @@ export class Ledger {
   }
 
   /**
-   * Calls `change` when the tables are up to date, and resolves when its writes are durable. After a failure, they may still take effect.
-   * A change may call this too: the inner change then runs at once, as part of the same round.
+   * Calls `change` when the tables are up to date, and resolves when its writes are durable. After
+   * a failure, they may still take effect. A change may call this too: the inner change then runs
+   * at once, as part of the same round.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   commit(change?: () => void): Promise<void> {
@@ -155,7 +166,8 @@ export class Ledger {
   }
 
   /**
-   * Like `commitLazily`, for soft state. If the round fails or is late, `change` still runs before the promise rejects, on the tables as they are.
+   * Like `commitLazily`, for soft state. If the round fails or is late, `change` still runs before
+   * the promise rejects, on the tables as they are.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   commitSoft(change?: () => void): Promise<void> {
@@ -169,7 +181,10 @@ export class Ledger {
     return this.#soft.done
   }
 
-  /** Calls `change` at once, on the tables as they are. A later round logs its writes, or else a compaction after the outage. */
+  /**
+   * Calls `change` at once, on the tables as they are. A later round logs its writes, or else a
+   * compaction after the outage.
+   */
   commitBehind(change: () => void): void {
     this.#apply([change])
   }
@@ -202,7 +217,10 @@ export class Ledger {
     }
   }
 
-  /** Merges the record in `table.draft` into the table, and appends it to this gateway's log. Call this only within a commit. */
+  /**
+   * Merges the record in `table.draft` into the table, and appends it to this gateway's log. Call
+   * this only within a commit.
+   */
   write(table: Table): void {
     const { draft, layout } = table
     table.merge(draft, 0, true, this.seconds)
@@ -211,7 +229,10 @@ export class Ledger {
     else this.#log.append(layout.type, draft, 0, layout.recordBytes)
   }
 
-  /** Sends up to 65,535 bytes, through the log, to the gateways that listen. Call this only within `commit`. */
+  /**
+   * Sends up to 65,535 bytes, through the log, to the gateways that listen. Call this only within
+   * `commit`.
+   */
   send(message: Uint8Array): void {
     this.#log.append(MESSAGE, message, 0, message.length)
   }
@@ -234,7 +255,8 @@ export class Ledger {
     this.#isStopped = true
     this.#stopTicking()
     this.listen(undefined)
-    // `#begin` counts a failure, and rejects the requests that wait. Lazy changes are lost, as in a crash.
+    // `#begin` counts a failure, and rejects the requests that wait. Lazy changes are lost, as in a
+    // crash.
     if (this.#isBusy || this.#hasUnwritten) await this.commit().catch(() => {})
     await this.#deleting
     RUNNING.get(this.#node)?.delete(this.#run)
@@ -261,7 +283,8 @@ export class Ledger {
     const { changes, done } = this.#next!
     this.#next = undefined
     this.#soft = undefined
-    // A failure reaches everybody who waits for the round. If nobody does, it must not end the process.
+    // A failure reaches everybody who waits for the round. If nobody does, it must not end the
+    // process.
     done.promise.catch(() => {})
     this.#roundAt = steadyMs()
     try {
@@ -278,7 +301,10 @@ export class Ledger {
     if (this.#next !== undefined) this.#schedule()
   }
 
-  /** The first flush writes what a failed round has left, so that changes do not pile up in memory while the network refuses them. */
+  /**
+   * The first flush writes what a failed round has left, so that changes do not pile up in memory
+   * while the network refuses them.
+   */
   async #round(changes: readonly (() => void)[], done: Promise<void>): Promise<void> {
     this.now = this.#clock()
     await this.#read()
@@ -312,7 +338,10 @@ export class Ledger {
     }
   }
 
-  /** Gives a gateway that starts without a quorum the peers on its node's disk. These logs may be stale, so none is taken over. */
+  /**
+   * Gives a gateway that starts without a quorum the peers on its node's disk. These logs may be
+   * stale, so none is taken over.
+   */
   async #readOwnCopies(): Promise<void> {
     const node = { get: (key: string) => ownCopy(this.#node, key) }
     for (const value of valuesOf(await node.get(this.#runs.key))) this.#runs.merge(value)
@@ -356,7 +385,8 @@ export class Ledger {
     const isTakenOver =
       isAbandoned || (gateway === this.gateway && !RUNNING.get(this.#node)?.has(run))
     const known = this.#foreign.get(run)
-    // A log that is now taken over is read again from its start, so that all its records are marked as ours.
+    // A log that is now taken over is read again from its start, so that all its records are marked
+    // as ours.
     if (known?.isTakenOver === isTakenOver) return known
     const reader = new LogReader(this.#node, run, this.#merger(isTakenOver))
     const log = { reader, gateway, isTakenOver, readAt: Number.NEGATIVE_INFINITY }
@@ -430,7 +460,8 @@ export class Ledger {
     const readers = this.#copied.flatMap((run) => this.#foreign.get(run)?.reader ?? [])
     await this.#runs.write(Object.fromEntries(this.#copied.map((run) => [run, null])))
     for (const run of this.#copied.splice(0)) this.#foreign.delete(run)
-    // Nothing refers to the pages any more, so rounds need not wait for this, and a failure only wastes space.
+    // Nothing refers to the pages any more, so rounds need not wait for this, and a failure only
+    // wastes space.
     for (const reader of readers)
       this.#deleting = this.#deleting
         .then(() => reader.delete(this.#node))

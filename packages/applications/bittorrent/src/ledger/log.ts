@@ -1,11 +1,14 @@
-// The log of one gateway's changes (ledger.ts), stored as plain values in Halley. Only that gateway writes it, and all others read it. Each
-// start of a gateway begins a new log, under a new random id (RUN).
+// The log of one gateway's changes (ledger.ts), stored as plain values in Halley. Only that gateway
+// writes it, and all others read it. Each start of a gateway begins a new log, under a new random
+// id (RUN).
 //
-//   log/RUN          the head: how many pages there are, and the records after the last page (the tail)
+//   log/RUN          the head: how many pages there are, and the records after the last page (the
+//                    tail)
 //   log/RUN/0/7      page 7 of an even generation
 //
-// A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new generation, appends the records that still count,
-// and then drops the generation before. Generations alternate between two sets of keys, so they leave no tombstones.
+// A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new
+// generation, appends the records that still count, and then drops the generation before.
+// Generations alternate between two sets of keys, so they leave no tombstones.
 import {
   type Coordinate,
   EMPTY_VECTOR,
@@ -23,7 +26,10 @@ import { copy } from './rows.ts'
 export type LogNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'coordinates'>
 
 interface Head {
-  /** Grows with each write, so that readers can pick the latest head. A write that failed may still appear, as a sibling. */
+  /**
+   * Grows with each write, so that readers can pick the latest head. A write that failed may still
+   * appear, as a sibling.
+   */
   readonly serial: number
   readonly generation: number
   readonly pages: number
@@ -44,7 +50,9 @@ interface Page {
 
 /** Bytes in front of each record: its type and its length. */
 const FRAME_BYTES = 3
-/** Marks a key whose context has to be read again, because a put failed and may have left a version. */
+/**
+ * Marks a key whose context has to be read again, because a put failed and may have left a version.
+ */
 const UNKNOWN = Symbol()
 
 export class LogWriter {
@@ -83,7 +91,10 @@ export class LogWriter {
     this.isDirty = true
   }
 
-  /** The end of the previous compaction has to be durable, because the pages that it dropped are now overwritten. */
+  /**
+   * The end of the previous compaction has to be durable, because the pages that it dropped are now
+   * overwritten.
+   */
   beginCompaction(): void {
     this.#seal()
     const head = this.#head
@@ -99,7 +110,8 @@ export class LogWriter {
   /** Resolves when the records so far are durable. After a failure it can be called again. */
   async flush(): Promise<void> {
     if (this.#tailBytes >= TAIL_BYTES) this.#seal()
-    // Records that are appended meanwhile may fill another page, which has to be written before the head counts it.
+    // Records that are appended meanwhile may fill another page, which has to be written before the
+    // head counts it.
     while (this.#unwritten.size > 0)
       await inParallel([...this.#unwritten], async (page) => {
         await this.#store(pageKey(this.#run, page.generation, page.index), page)
@@ -113,8 +125,9 @@ export class LogWriter {
     this.isDirty = this.bytes !== bytes
   }
 
-  // Each put has a context, if only an empty one. Without one, a put that arrives late would replace a later
-  // version, and puts would fail for seconds while nodes disagree on who coordinates the key.
+  // Each put has a context, if only an empty one. Without one, a put that arrives late would
+  // replace a later version, and puts would fail for seconds while nodes disagree on who
+  // coordinates the key.
   async #store(key: string, part: Head | Page): Promise<void> {
     const known = this.#contexts.get(key)
     const seen = known === UNKNOWN ? await this.#readContext(key) : known
@@ -128,7 +141,8 @@ export class LogWriter {
     try {
       return (await this.#node.get(key)).context
     } catch (error) {
-      // The small side of a partition cannot confirm that a key is unused. It can add a version, and readers take the latest one.
+      // The small side of a partition cannot confirm that a key is unused. It can add a version,
+      // and readers take the latest one.
       if (hasCode(error, 'READ_QUORUM_UNMET')) return undefined
       throw error
     }
@@ -172,7 +186,10 @@ export class LogReader {
     this.#onRecord = onRecord
   }
 
-  /** Passes on the records that are new, in any order. A page that is missing is tried again by the next read. */
+  /**
+   * Passes on the records that are new, in any order. A page that is missing is tried again by the
+   * next read.
+   */
   read(): Promise<void> {
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined

@@ -1,8 +1,9 @@
-// A hash table whose rows have a fixed width and lie in one buffer. As JavaScript objects in a Map, a million peers would take three times
-// the memory, and the garbage collector would have to visit them all.
+// A hash table whose rows have a fixed width and lie in one buffer. As JavaScript objects in a Map,
+// a million peers would take three times the memory, and the garbage collector would have to visit
+// them all.
 //
-// A row is named by its offset in `bytes`, and 0 means no row. `words` views the same buffer in words of 4 bytes. Rows whose keys collide
-// form a chain, through their last words:
+// A row is named by its offset in `bytes`, and 0 means no row. `words` views the same buffer in
+// words of 4 bytes. Rows whose keys collide form a chain, through their last words:
 //
 //   buckets[hash(key)] ──▶ │ key │ content │ link │ ──▶ │ key │ content │ 0 │
 import { randomFillSync } from 'node:crypto'
@@ -28,7 +29,8 @@ export class Rows {
   /** @param contentBytes of the key and what follows it */
   constructor(keyBytes: number, contentBytes: number) {
     this.#keyBytes = keyBytes
-    // The last word links a row to the next one of its chain. In an unused row it is negative, and links the unused rows.
+    // The last word links a row to the next one of its chain. In an unused row it is negative, and
+    // links the unused rows.
     this.rowBytes = 4 * Math.ceil(contentBytes / 4) + 4
     this.end = this.rowBytes
     this.#factors = randomFillSync(new Int32Array(keyBytes))
@@ -110,7 +112,9 @@ export class Rows {
     this.#buckets[bucket] = row
   }
 
-  /** Doubles a table whose rows are all in use. The new half takes no memory until it is written. */
+  /**
+   * Doubles a table whose rows are all in use. The new half takes no memory until it is written.
+   */
   #grow(): void {
     const old = this.bytes
     this.bytes = Buffer.alloc(2 * old.length)

@@ -1,11 +1,12 @@
-// One of the tables that the ledger replicates between gateways (ledger.ts): a last-writer-wins map. Its records have a fixed width, and
-// the same bytes in memory and in the logs:
+// One of the tables that the ledger replicates between gateways (ledger.ts): a last-writer-wins
+// map. Its records have a fixed width, and the same bytes in memory and in the logs:
 //
 //   key │ value │ the second at which the record expires (4 bytes)
 //
-// Of two records with the same key, the one with the greater bytes wins. So a value begins with something that only grows, such as a time,
-// and gateways that have merged the same records agree, in whatever order and however often they did.
-// Each record lies in a row of the buffer `bytes` (rows.ts). A `row` is its offset there, and 0 means none.
+// Of two records with the same key, the one with the greater bytes wins. So a value begins with
+// something that only grows, such as a time, and gateways that have merged the same records agree,
+// in whatever order and however often they did. Each record lies in a row of the buffer `bytes`
+// (rows.ts). A `row` is its offset there, and 0 means none.
 import { copy, Rows } from './rows.ts'
 
 /** The expiry of a record that does not expire. */
@@ -24,19 +25,26 @@ export class Table extends Rows {
   readonly layout: Layout
   /** Where a new record is assembled. */
   readonly draft: Buffer
-  /** How many records are ours: this gateway has written them or taken them over, so a compaction of its log has to keep them. */
+  /**
+   * How many records are ours: this gateway has written them or taken them over, so a compaction of
+   * its log has to keep them.
+   */
   ours = 0
   /** Where `expire` continues. */
   #checked = 0
 
   constructor(layout: Layout) {
-    // After the record, one byte says whether this gateway's log has to keep it. The local words follow.
+    // After the record, one byte says whether this gateway's log has to keep it. The local words
+    // follow.
     super(layout.keyBytes, 4 * (localWordOf(layout) + (layout.localWords ?? 0)))
     this.layout = layout
     this.draft = Buffer.alloc(layout.recordBytes)
   }
 
-  /** @param isOurs whether this gateway has to keep the record in its log @param now seconds since 1970 */
+  /**
+   * @param isOurs whether this gateway has to keep the record in its log
+   * @param now seconds since 1970
+   */
   merge(source: Buffer, at: number, isOurs: boolean, now: number): void {
     const { keyBytes, recordBytes } = this.layout
     let row = this.find(source, at)
@@ -83,10 +91,16 @@ export class Table extends Rows {
     this.bytes[at] = isOurs
   }
 
-  /** Called before a record is logged again, which happens at least hourly. It may postpone the expiry. */
+  /**
+   * Called before a record is logged again, which happens at least hourly. It may postpone the
+   * expiry.
+   */
   renew(_row: number, _now: number): void {}
 
-  /** For subclasses that keep sums or an index: called with 1 after a record was written, and with -1 before it is replaced or removed. */
+  /**
+   * For subclasses that keep sums or an index: called with 1 after a record was written, and with
+   * -1 before it is replaced or removed.
+   */
   protected tally(_row: number, _sign: 1 | -1): void {}
 }
 

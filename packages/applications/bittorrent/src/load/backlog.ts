@@ -1,16 +1,20 @@
-// The queue in front of each kind of costly work: runs of a tracker object, and gets and puts of objects. It limits how many jobs run at a time, and how
-// long the others wait.
+// The queue in front of each kind of costly work: runs of a tracker object, and gets and puts of
+// objects. It limits how many jobs run at a time, and how long the others wait.
 //
 //   fresh ──(FRESH_MS)──► late ──(MAX_WAIT_MS, or OVERLOADED_WAIT_MS)──► refused
 //
-// A late job starts only if no fresh one can. So a burst is served in full, while under lasting overload all effort goes into answers that are still
-// prompt. Within each state, groups take turns, so that the burst of one does not delay the others.
+// A late job starts only if no fresh one can. So a burst is served in full, while under lasting
+// overload all effort goes into answers that are still prompt. Within each state, groups take
+// turns, so that the burst of one does not delay the others.
 import { type Holder, Shares } from '@halley/membership'
 import { BittorrentError } from '../errors.ts'
 
 /** A request may pass two queues, and should still be answered within two seconds. */
 export const FRESH_MS = 500
-/** The limit for a burst. A refused client may not return for minutes, whereas one that waits retries only after 15 s (BEP 15). */
+/**
+ * The limit for a burst. A refused client may not return for minutes, whereas one that waits
+ * retries only after 15 s (BEP 15).
+ */
 export const MAX_WAIT_MS = 10_000
 /** The limit under lasting overload. Some clients of the DHT give up after two seconds. */
 export const OVERLOADED_WAIT_MS = 1_500
@@ -25,7 +29,9 @@ export const OVERLOADED = new BittorrentError(
 
 /** What a queue knows of the gateway's load, and reports to it (gateway-load.ts). */
 export interface Load {
-  /** Whether requests have lain unread in the kernel for a while. Optional work is left out then. */
+  /**
+   * Whether requests have lain unread in the kernel for a while. Optional work is left out then.
+   */
   readonly isBehind: boolean
   /** Whether requests have lately been refused for lack of CPU. */
   readonly isOverloaded?: boolean
@@ -105,7 +111,10 @@ export class Backlog {
     return this.#late.oldest ?? this.#fresh.oldest
   }
 
-  /** Jobs that wait for a node that does not answer are no sign of a lack of CPU, so the meter hears only of a queue that moves. */
+  /**
+   * Jobs that wait for a node that does not answer are no sign of a lack of CPU, so the meter hears
+   * only of a queue that moves.
+   */
   get #isMoving(): boolean {
     return this.#load.now() - this.#startedAt < FRESH_MS
   }
@@ -128,7 +137,8 @@ export class Backlog {
     if (lateSince === undefined) this.#maxWaitMs = MAX_WAIT_MS
     for (const waiting of this.#fresh.takeBefore(now - FRESH_MS)) {
       this.#late.add(waiting)
-      // Jobs still turn late long after the first did. So this is no burst, and late jobs would wait in vain.
+      // Jobs still turn late long after the first did. So this is no burst, and late jobs would
+      // wait in vain.
       if (this.#isMoving && now - (lateSince ?? now) > OVERLOADED_WAIT_MS)
         this.#maxWaitMs = OVERLOADED_WAIT_MS
     }

@@ -1,5 +1,6 @@
-// Limits the UDP tracker's batches to what a round of the ledger can serve promptly. A gateway reads packets while its round waits for other nodes, so
-// under overload each batch would be larger and slower than the one before.
+// Limits the UDP tracker's batches to what a round of the ledger can serve promptly. A gateway
+// reads packets while its round waits for other nodes, so under overload each batch would be larger
+// and slower than the one before.
 import { FRESH_MS, OVERLOADED_WAIT_MS } from './backlog.ts'
 
 /** A round with fewer announcements is not slow because of them. */

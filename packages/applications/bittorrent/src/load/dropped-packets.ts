@@ -1,4 +1,5 @@
-// Reads how many packets Linux has dropped at a UDP port because nobody read them in time (proc_net(5)). Other systems have no count for a socket.
+// Reads how many packets Linux has dropped at a UDP port because nobody read them in time
+// (proc_net(5)). Other systems have no count for a socket.
 import { readFile } from 'node:fs/promises'
 import { endianness } from 'node:os'
 import { type Endpoint, ipBytes } from '@halley/mainline'

@@ -1,4 +1,5 @@
-// Connects the gateway's sockets and queues (backlog.ts) to the node's measure of load, and reports the packets that the kernel has dropped.
+// Connects the gateway's sockets and queues (backlog.ts) to the node's measure of load, and reports
+// the packets that the kernel has dropped.
 import type { Server } from 'node:http'
 import { every, KernelQueue, type LoadMeter, steadyMs } from '@halley/clock'
 import { showEndpoint } from '@halley/mainline'
@@ -14,7 +15,10 @@ const OVERLOADED_MS = 1_000
 const DROPS_MS = 1_000
 /** As many announcements as a seedbox may send by DHT when it starts. */
 const BURST_PACKETS = 5_000
-/** The kernel's queue of a gateway that stays behind holds what it reads in this time. The usual 10,000 packets would take a slow one many seconds. */
+/**
+ * The kernel's queue of a gateway that stays behind holds what it reads in this time. The usual
+ * 10,000 packets would take a slow one many seconds.
+ */
 const QUEUED = { ms: 700, minPackets: 1_000 }
 
 interface WatchedUdp {
@@ -62,7 +66,10 @@ export class GatewayLoad implements Load {
     this.#meter?.refused()
   }
 
-  /** Returns the intake for the server's requests. Under overload, connections that have piled up are reset unread: a refusal by HTTP costs nearly as much as an answer. */
+  /**
+   * Returns the intake for the server's requests. Under overload, connections that have piled up
+   * are reset unread: a refusal by HTTP costs nearly as much as an answer.
+   */
   watch(server: Server): Intake {
     const queue = new KernelQueue(this.#meter, 'connections', BACKLOG)
     const intake = new Intake(queue, this)
@@ -115,7 +122,8 @@ export class GatewayLoad implements Load {
       }
       reported = dropped
     }
-    // Only a socket that had a full round can have overflowed, so a lightly loaded gateway reads no file.
+    // Only a socket that had a full round can have overflowed, so a lightly loaded gateway reads no
+    // file.
     let checkedRounds = 0
     const stopChecking = every(DROPS_MS, () => {
       socket.limitQueue?.(limitOf(queue))

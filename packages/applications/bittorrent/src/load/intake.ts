@@ -1,8 +1,11 @@
-// Decides when the requests of one protocol start, and when new clients are turned away at the lowest cost.
+// Decides when the requests of one protocol start, and when new clients are turned away at the
+// lowest cost.
 //
-// A request in the kernel's queue can be neither answered nor refused, and only an upper bound of its wait is known (`KernelQueue`). So while that bound
-// is high, requests are read but held back. A pool of clients that wait for their answers then runs dry, and the queue empties. If it does not, clients
-// arrive faster than the gateway can serve them. An overloaded gateway limits its requests in flight, and spends next to nothing on the other clients.
+// A request in the kernel's queue can be neither answered nor refused, and only an upper bound of
+// its wait is known (`KernelQueue`). So while that bound is high, requests are read but held back.
+// A pool of clients that wait for their answers then runs dry, and the queue empties. If it does
+// not, clients arrive faster than the gateway can serve them. An overloaded gateway limits its
+// requests in flight, and spends next to nothing on the other clients.
 import type { KernelQueue } from '@halley/clock'
 import { holderOf } from '@halley/mainline'
 import { type Holder, Shares } from '@halley/membership'
@@ -16,7 +19,10 @@ export const HOLD_MS = 500
 export const BURST_MS = 3_000
 /** Requests in flight under overload. That is enough for 5,000 a second if each takes 50 ms. */
 export const WINDOW = 256
-/** The window once a hold has failed to empty the queue. A slow machine would take seconds to fill the larger one. */
+/**
+ * The window once a hold has failed to empty the queue. A slow machine would take seconds to fill
+ * the larger one.
+ */
 export const MIN_WINDOW = 32
 
 interface Overload {
@@ -44,7 +50,10 @@ export class Intake {
     return this.#queue.waitMs >= BEHIND_MS
   }
 
-  /** Whether a client has to be turned away. @param holders its address and swarm, as far as they are known */
+  /**
+   * Whether a client has to be turned away.
+   * @param holders its address and swarm, as far as they are known
+   */
   isFull(holders: readonly Holder[]): boolean {
     if (this.#inFlight.taken < MIN_WINDOW) return false
     const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS

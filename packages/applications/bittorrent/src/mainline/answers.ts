@@ -1,8 +1,10 @@
-// Answers the queries of BitTorrent's Mainline DHT: ping, find_node, get_peers and announce_peer (BEP 5), sample_infohashes (BEP 51), and get
-// and put, with which clients store small values called items (BEP 44).
+// Answers the queries of BitTorrent's Mainline DHT: ping, find_node, get_peers and announce_peer
+// (BEP 5), sample_infohashes (BEP 51), and get and put, with which clients store small values
+// called items (BEP 44).
 //
-// This module knows nothing of sockets: it takes a query and its sender's address, and returns the answer. If the swarm (the peers of one
-// torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
+// This module knows nothing of sockets: it takes a query and its sender's address, and returns the
+// answer. If the swarm (the peers of one torrent) is cached, the answer is synchronous, which
+// allows 20,000 answers per second.
 
 import {
   bytesOf,
@@ -44,7 +46,10 @@ import type { Tokens } from './tokens.ts'
 export interface AnswersOptions {
   readonly swarms: Swarms
   readonly items: Items
-  /** A client gets a token with `get_peers` or `get`, and needs it to write. That proves its address. */
+  /**
+   * A client gets a token with `get_peers` or `get`, and needs it to write. That proves its
+   * address.
+   */
   readonly tokens: Tokens
   /** Makes the part that most answers share: our node id, and the nodes nearest to the target. */
   readonly nearest: Nearest
@@ -239,7 +244,8 @@ export class Answers {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
-    // The answer without the item, which a client also gets when a limit is reached or the network fails.
+    // The answer without the item, which a client also gets when a limit is reached or the network
+    // fails.
     const base = { ...nearest.reply(target, query, from), token: tokens.of(from.ip, now) }
     if (this.#limit(this.#gets, 'gets', from.ip, now) !== undefined) return base
     const release = this.#enter(this.#itemsInFlight, 'items', from.ip)
@@ -260,7 +266,10 @@ export class Answers {
       .finally(release)
   }
 
-  /** The sizes and the signature are checked here, before the network is used. The item's object checks the sequence number (items/item.aso.js). */
+  /**
+   * The sizes and the signature are checked here, before the network is used. The item's object
+   * checks the sequence number (items/item.aso.js).
+   */
   #put(query: Query, from: Requester, now: number): Answering {
     const { args } = query
     const { items, nearest } = this.#options
@@ -286,7 +295,10 @@ export class Answers {
       .finally(release)
   }
 
-  /** Checks the rate limit and the token (tokens.ts) of a write. The rate limit comes first, so that it also limits token guessing. */
+  /**
+   * Checks the rate limit and the token (tokens.ts) of a write. The rate limit comes first, so that
+   * it also limits token guessing.
+   */
   #admit(
     limit: RateLimit,
     what: string,
@@ -330,7 +342,8 @@ function itemOf(args: Query['args']): Item | Refused {
   const value = args.get('v')
   if (value === undefined) return { error: 'protocol', text: 'v is missing' }
   if (!isSorted(value)) return { error: 'protocol', text: 'v has keys that are not sorted' }
-  // A bencoded value has only one form, so these are the bytes that the sender has hashed and signed.
+  // A bencoded value has only one form, so these are the bytes that the sender has hashed and
+  // signed.
   const v = encode(value)
   if (v.length > limits.ITEM_BYTES)
     return { error: 'valueTooLarge', text: 'v is larger than 1000 bytes' }
@@ -357,7 +370,10 @@ function itemOf(args: Query['args']): Item | Refused {
   return isSigned(item) ? item : { error: 'signatureInvalid', text: 'signature is invalid' }
 }
 
-/** The answer if the request to Halley failed: too few replicas were reachable, or a limit was reached. */
+/**
+ * The answer if the request to Halley failed: too few replicas were reachable, or a limit was
+ * reached.
+ */
 function unavailable(): Refused {
   return { error: 'server', text: 'unavailable' }
 }

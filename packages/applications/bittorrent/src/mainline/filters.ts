@@ -1,5 +1,6 @@
-// Builds the Bloom filters with which clients estimate the number of peers of a torrent, without fetching them (BEP 33). They are cached,
-// because building them is expensive and anybody may ask for them.
+// Builds the Bloom filters with which clients estimate the number of peers of a torrent, without
+// fetching them (BEP 33). They are cached, because building them is expensive and anybody may ask
+// for them.
 import { createHash } from 'node:crypto'
 import { type Family, ipBytes } from '@halley/mainline'
 import { LruMap } from '@halley/model'
@@ -33,7 +34,10 @@ function filtersOf(all: readonly SwarmPeer[]): Filters {
 
 const FILTER_BYTES = 256
 
-/** A Bloom filter, in which each address sets two bits. A client can combine the filters of many nodes with a bitwise OR. */
+/**
+ * A Bloom filter, in which each address sets two bits. A client can combine the filters of many
+ * nodes with a bitwise OR.
+ */
 export function filterOf(addresses: Iterable<string>): Buffer {
   const filter = Buffer.alloc(FILTER_BYTES)
   for (const ip of addresses) {

@@ -1,7 +1,9 @@
-// Finds the announcements that a gateway's clients have made elsewhere in Mainline, so that proximity has peers to choose from.
+// Finds the announcements that a gateway's clients have made elsewhere in Mainline, so that
+// proximity has peers to choose from.
 //
-// A client that knows the rest of Mainline announces itself at the nodes nearest to the info-hash, which are rarely gateways. So once two
-// clients have asked for a swarm, the gateway looks it up too. It accepts only those clients, because it knows the distance of nobody else.
+// A client that knows the rest of Mainline announces itself at the nodes nearest to the info-hash,
+// which are rarely gateways. So once two clients have asked for a swarm, the gateway looks it up
+// too. It accepts only those clients, because it knows the distance of nobody else.
 
 import { type Endpoint, hexOf, showEndpoint } from '@halley/mainline'
 import { LruMap, TokenBucket } from '@halley/model'
@@ -38,7 +40,8 @@ export class FollowUps {
 
   asked(infoHash: Uint8Array, asker: Asker, now: number): void {
     const [swarm, name] = [hexOf(infoHash), showEndpoint(asker.client)]
-    // Clients refresh their routing tables by asking for random info-hashes, which are not worth a lookup.
+    // Clients refresh their routing tables by asking for random info-hashes, which are not worth a
+    // lookup.
     const isShared = this.#askers.peek(swarm) !== undefined
     const askers = this.#askers.getOrInsertComputed(
       swarm,

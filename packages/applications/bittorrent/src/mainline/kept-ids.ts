@@ -1,6 +1,6 @@
-// Persists this node's ids in the Mainline DHT, so that after a restart other nodes still find it under the id that they know (BEP 5).
-// There is one file of 20 bytes for IPv4 and one for IPv6. If a file cannot be written, the node works anyway, and the next start has a new
-// id.
+// Persists this node's ids in the Mainline DHT, so that after a restart other nodes still find it
+// under the id that they know (BEP 5). There is one file of 20 bytes for IPv4 and one for IPv6. If
+// a file cannot be written, the node works anyway, and the next start has a new id.
 import { randomBytes } from 'node:crypto'
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +22,9 @@ export interface IdStore {
   readonly counts: BittorrentCounts
 }
 
-/** The id of the last start, or a new one. At a public address, the id has to belong to the address. */
+/**
+ * The id of the last start, or a new one. At a public address, the id has to belong to the address.
+ */
 export function idAt(ip: string, store: IdStore): Buffer {
   const isPublic = isUnicast(ip) && !isLocal(ip)
   const kept = readId(familyOf(ip), store)

@@ -1,11 +1,15 @@
-// Selects the nodes that a DHT answer returns: the other gateways of the network, and the nodes in our routing table that are nearest to the
-// queried id. They are IPv4 or IPv6 nodes as the client requests, or else those of the client's own address family (BEP 32).
+// Selects the nodes that a DHT answer returns: the other gateways of the network, and the nodes in
+// our routing table that are nearest to the queried id. They are IPv4 or IPv6 nodes as the client
+// requests, or else those of the client's own address family (BEP 32).
 //
-// With proximity, an answer has gateways only. Clients are DHT nodes too. If they were named, they would soon announce themselves to each
-// other instead of the gateways, and offer each other random peers. But a gateway that has joined the rest of Mainline must lead its clients there.
-// It then holds other nodes back only from a joining client, whose first lookup of a swarm so begins at the gateways.
+// With proximity, an answer has gateways only. Clients are DHT nodes too. If they were named, they
+// would soon announce themselves to each other instead of the gateways, and offer each other random
+// peers. But a gateway that has joined the rest of Mainline must lead its clients there. It then
+// holds other nodes back only from a joining client, whose first lookup of a swarm so begins at the
+// gateways.
 //
-// The same holds while a tracker object decides for each client, unless the gateway has joined Mainline: other clients would give away what it hides.
+// The same holds while a tracker object decides for each client, unless the gateway has joined
+// Mainline: other clients would give away what it hides.
 
 import type { Bencoded, Query } from '@halley/mainline'
 import {
@@ -29,7 +33,10 @@ import type { Reply, Requester } from './reply.ts'
 
 /** What the selection depends on, besides the query's target. */
 interface Client {
-  /** Whether the client has a private address. Other clients cannot reach a node that has only such an address. */
+  /**
+   * Whether the client has a private address. Other clients cannot reach a node that has only such
+   * an address.
+   */
   readonly isLocal: boolean
   readonly isTransmission: boolean
   readonly getsOnlyGateways: boolean
@@ -40,7 +47,10 @@ export class Nearest {
   readonly #gateways: OtherGateways
   readonly #hasProximity: boolean
   readonly #swarms: Pick<Swarms, 'isPerClient'>
-  /** Cache of the compact nodes for each target. Without it, finding and writing them takes 20 µs in a full table. */
+  /**
+   * Cache of the compact nodes for each target. Without it, finding and writing them takes 20 µs in
+   * a full table.
+   */
   readonly #cache = new Map<string, Buffer>()
   /** The version of the tables and gateways that the cache belongs to. */
   #version = -1
@@ -114,14 +124,16 @@ export class Nearest {
       ]
     }
     if (client.getsOnlyGateways) {
-      // Transmission announces nothing while it knows few nodes. It always gets the same ones, so that few clients hear of each other.
+      // Transmission announces nothing while it knows few nodes. It always gets the same ones, so
+      // that few clients hear of each other.
       const others = client.isTransmission ? nodesNear(table.self) : []
       return [...gateways, ...others].slice(0, BUCKET_NODES)
     }
     const others = nodesNear(target)
     const named = gateways.slice(0, Math.max(NAMED_GATEWAYS, BUCKET_NODES - others.length))
     const added = others.slice(0, BUCKET_NODES - named.length)
-    // A shortened answer has only the first nodes, which must not be those that have chosen their ids (BEP 42).
+    // A shortened answer has only the first nodes, which must not be those that have chosen their
+    // ids (BEP 42).
     const comesFirst = (node: KnownNode) => node.isSecure && isReachable(node)
     const first = sortByDistance([...named, ...added.filter(comesFirst)], target)
     return [...first, ...added.filter((node) => !comesFirst(node))]
@@ -151,7 +163,10 @@ function isJoining({ id }: Query, target: Uint8Array): boolean {
   return sharedPrefixBits(id, target) >= 64
 }
 
-/** Recognizes Transmission's `find_node`. It does not name its program, but always uses the same transaction id. */
+/**
+ * Recognizes Transmission's `find_node`. It does not name its program, but always uses the same
+ * transaction id.
+ */
 function isFromTransmission({ method, transaction }: Query): boolean {
   return method === 'find_node' && TRANSMISSION_FIND_NODE.equals(transaction)
 }

@@ -1,9 +1,12 @@
-// A node of BitTorrent's Mainline DHT on one IP address. It answers queries, sends its own, and keeps its routing table up to date. The
-// clock, random bytes and the socket are passed in, so that tests can run it without them.
+// A node of BitTorrent's Mainline DHT on one IP address. It answers queries, sends its own, and
+// keeps its routing table up to date. The clock, random bytes and the socket are passed in, so that
+// tests can run it without them.
 //
-// `answers` computes the answer to a query, and `Queries` matches responses to this node's own. `Proofs` prevents amplification: an answer that is longer than
-// its query waits until a ping (a challenge) has proved the sender's address, or else is shortened. An indivisible one is sent whole, at a low rate.
-// `RoundTrips` pings clients, so that they can be offered near peers. A `readOnly` sender answers no queries (BEP 43), and so is not pinged.
+// `answers` computes the answer to a query, and `Queries` matches responses to this node's own.
+// `Proofs` prevents amplification: an answer that is longer than its query waits until a ping (a
+// challenge) has proved the sender's address, or else is shortened. An indivisible one is sent
+// whole, at a low rate. `RoundTrips` pings clients, so that they can be offered near peers. A
+// `readOnly` sender answers no queries (BEP 43), and so is not pinged.
 
 import type { Contact, RoutingTable } from '@halley/mainline'
 import {
@@ -47,7 +50,10 @@ export interface NodeOptions {
   readonly table: RoutingTable
   readonly answers: Answers
   readonly counts: BittorrentCounts
-  /** Admits lookups. Announcements bypass it, because their lookups have been paid for. Default: all are admitted. */
+  /**
+   * Admits lookups. Announcements bypass it, because their lookups have been paid for. Default: all
+   * are admitted.
+   */
   readonly intake?: Intake | undefined
   send(packet: Uint8Array, to: Endpoint): void
   /** Called when the node has changed its own id. */
@@ -123,7 +129,10 @@ export class MainlineNode {
     else counts.add('answersUnasked')
   }
 
-  /** Ends queries that were not answered in time, and answers whose clients did not prove their addresses in time. */
+  /**
+   * Ends queries that were not answered in time, and answers whose clients did not prove their
+   * addresses in time.
+   */
   expire(now: number): void {
     this.#queries.expire(now)
     this.#roundTrips.expire(now)
@@ -132,12 +141,18 @@ export class MainlineNode {
     if (Number.isFinite(now)) this.#followUps.run(now)
   }
 
-  /** Finds the nodes nearest to our own id. @param entries nodes to ask first, besides those in the routing table */
+  /**
+   * Finds the nodes nearest to our own id.
+   * @param entries nodes to ask first, besides those in the routing table
+   */
   join(entries: readonly Endpoint[], done: () => void): void {
     this.#search(this.#options.table.self, entries, done)
   }
 
-  /** Periodic maintenance: pings nodes that have been silent for long, and refreshes unchanged buckets. */
+  /**
+   * Periodic maintenance: pings nodes that have been silent for long, and refreshes unchanged
+   * buckets.
+   */
   maintain(): void {
     const { table, draw, now } = this.#options
     for (const contact of table.questionable(now(), MAX_CONCURRENT_PINGS))
@@ -145,7 +160,10 @@ export class MainlineNode {
     for (const target of table.refreshed(now(), () => draw(20))) this.#search(target, [], () => {})
   }
 
-  /** Pings an address, and reports whether the node with this id has replied. Nothing happens if too many pings were sent. */
+  /**
+   * Pings an address, and reports whether the node with this id has replied. Nothing happens if too
+   * many pings were sent.
+   */
   probe(contact: Contact, done: (isThere: boolean) => void): void {
     if (this.#proofs.mayChallenge(contact.ip, this.#options.now()))
       this.#ping(contact, (response) =>
@@ -153,14 +171,18 @@ export class MainlineNode {
       )
   }
 
-  /** Even a refusal costs a third of a lookup and its announcement, so most of a flood is dropped unparsed. */
+  /**
+   * Even a refusal costs a third of a lookup and its announcement, so most of a flood is dropped
+   * unparsed.
+   */
   #ignores(packet: Uint8Array, { ip }: Requester, now: number): boolean {
     if (!this.#intake.isBehind || !this.#intake.isFull([holderOf(ip)])) return false
     return Buffer.prototype.includes.call(packet, LOOKUP) && !this.#refusals.take(now)
   }
 
   #receiveQuery(query: Query, from: Requester, bytes: number): void {
-    // A client that was just pinged is treated as read-only, so that it is not pinged a second time to prove its address.
+    // A client that was just pinged is treated as read-only, so that it is not pinged a second time
+    // to prove its address.
     const resume = () => this.#answer({ ...query, readOnly: true }, from, bytes)
     const isMeasured = !query.readOnly && this.#options.answers.needsRoundTrip(query)
     if (!(isMeasured && this.#roundTrips.measure(from, resume))) this.#answer(query, from, bytes)
@@ -190,7 +212,10 @@ export class MainlineNode {
     this.#followUps.asked(infoHash, asker, now)
   }
 
-  /** @param bytes the length of the query, which limits the answer to an unproven address (proofs.ts) */
+  /**
+   * @param bytes the length of the query, which limits the answer to an unproven address
+   *   (proofs.ts)
+   */
   #reply(
     result: Answer,
     { transaction, readOnly, method }: Answered,
@@ -219,8 +244,8 @@ export class MainlineNode {
     this.#proofs.deliver({ to: from, bytes, full, readOnly, isIndivisible, shorten }, now)
   }
 
-  // A node enters the routing table only when it answers a query of ours. So a node that sent a query is pinged, if the table has room for
-  // it.
+  // A node enters the routing table only when it answers a query of ours. So a node that sent a
+  // query is pinged, if the table has room for it.
   #pingNewcomer(id: Uint8Array, from: Endpoint, now: number): void {
     if (!this.#options.table.wants(id, from)) return
     const name = showEndpoint(from)
@@ -235,7 +260,8 @@ export class MainlineNode {
 
   #search(target: Uint8Array, entries: readonly Endpoint[], done: () => void): void {
     const { family, table } = this.#options
-    // This search asks only for nodes of its own family. A node of the other family, if there is one, searches for itself (BEP 32).
+    // This search asks only for nodes of its own family. A node of the other family, if there is
+    // one, searches for itself (BEP 32).
     search({
       target,
       family,
@@ -263,7 +289,10 @@ export class MainlineNode {
     })
   }
 
-  /** Sends a query, and tells the routing table the result. @param id that of the node in the table; undefined if the table has none there */
+  /**
+   * Sends a query, and tells the routing table the result.
+   * @param id that of the node in the table; undefined if the table has none there
+   */
   #ask(
     method: string,
     args: object,

@@ -1,8 +1,8 @@
-// The Mainline nodes of the other gateways of this network (../gateway-list.ts), and which of them answer. They are kept apart from the
-// routing table, whose buckets may be full of clients.
+// The Mainline nodes of the other gateways of this network (../gateway-list.ts), and which of them
+// answer. They are kept apart from the routing table, whose buckets may be full of clients.
 //
-// A listed address counts only while the node there answers pings with the listed id. The gateway may have stopped, and a private address
-// may lead to another machine from here.
+// A listed address counts only while the node there answers pings with the listed id. The gateway
+// may have stopped, and a private address may lead to another machine from here.
 
 import type { Contact } from '@halley/mainline'
 import { type Endpoint, type Family, familyOf, MAX_FAILURES, showEndpoint } from '@halley/mainline'
@@ -47,7 +47,10 @@ export class OtherGateways {
     this.#bootstrap = [...all.values()]
   }
 
-  /** Whether a bootstrap node leads to the rest of Mainline. Otherwise the gateways and their clients are a DHT of their own. */
+  /**
+   * Whether a bootstrap node leads to the rest of Mainline. Otherwise the gateways and their
+   * clients are a DHT of their own.
+   */
   get leadsOutside(): boolean {
     return this.#bootstrap.length > 0
   }

@@ -1,16 +1,22 @@
-// Chooses nearby peers for a client of BitTorrent's DHT (`--bittorrent-proximity`). A standard client announces itself at all gateways, and asks them all.
+// Chooses nearby peers for a client of BitTorrent's DHT (`--bittorrent-proximity`). A standard
+// client announces itself at all gateways, and asks them all.
 //
-// Such a client merges the answers, so their order is lost, and a few full ones cover most of a swarm. Each answer therefore has to leave
-// the far peers out. A gateway can do that by itself, because it knows its round-trip time to the client and to every peer (round-trips.ts):
+// Such a client merges the answers, so their order is lost, and a few full ones cover most of a
+// swarm. Each answer therefore has to leave the far peers out. A gateway can do that by itself,
+// because it knows its round-trip time to the client and to every peer (round-trips.ts):
 //
 //   1. A client near the gateway gets the peers that are near the gateway too.
-//   2. A far client gets a few peers that are as far away as it is. Its neighbours are among these, and so are other places at that distance.
-//   3. Every client gets some random peers and a seed, so that the swarm does not fall apart into neighbourhoods.
+//   2. A far client gets a few peers that are as far away as it is. Its neighbours are among these,
+//      and so are other places at that distance.
+//   3. Every client gets some random peers and a seed, so that the swarm does not fall apart into
+//      neighbourhoods.
 //
-// All gateways draw in the same random order for one client. Otherwise the random peers would add up with each gateway and each lookup.
+// All gateways draw in the same random order for one client. Otherwise the random peers would add
+// up with each gateway and each lookup.
 //
-// The round-trip times are kept in memory only. The store of swarms still has every peer, and rule 3 offers those without a time. A client gets
-// a full answer if few peers have a time, as after a restart, or if the swarm is so small that it needs them all.
+// The round-trip times are kept in memory only. The store of swarms still has every peer, and rule
+// 3 offers those without a time. A client gets a full answer if few peers have a time, as after a
+// restart, or if the swarm is so small that it needs them all.
 import { hash } from 'node:crypto'
 import { familyOf, holderOf, scopeOf, showEndpoint } from '@halley/mainline'
 import { LruMap } from '@halley/model'
@@ -109,7 +115,9 @@ export class Proximity {
     return [...new Set([...seed, ...near, ...random])].slice(0, max).map(({ peer }) => peer)
   }
 
-  /** The other measured peers that the client can reach, and the stored ones that were not measured. */
+  /**
+   * The other measured peers that the client can reach, and the stored ones that were not measured.
+   */
   #candidates(infoHash: Uint8Array, client: Requester, stored: readonly SwarmPeer[]): Candidate[] {
     const measured = this.#swarms.get(swarmName(infoHash, familyOf(client.ip)))
     const node = showEndpoint(client)
@@ -127,7 +135,10 @@ export class Proximity {
     return candidates
   }
 
-  /** Orders by a hash of the client and the peer (rendezvous hashing), so gateways agree even if they know different peers. */
+  /**
+   * Orders by a hash of the client and the peer (rendezvous hashing), so gateways agree even if
+   * they know different peers.
+   */
   #shuffle(candidates: readonly Candidate[], client: Requester): Candidate[] {
     const { now, secret } = this.#options
     const period = Math.floor(now() / PROXIMITY.orderMs)
@@ -136,7 +147,8 @@ export class Proximity {
       `${secret()} ${period} ${showEndpoint(client)}`,
       'buffer'
     ).readInt32BE()
-    // Each number holds a rank and an index, because sorting numbers is several times faster than sorting objects.
+    // Each number holds a rank and an index, because sorting numbers is several times faster than
+    // sorting objects.
     const { length } = candidates
     const ranks = new Float64Array(length)
     for (let at = 0; at < length; at++) ranks[at] = mix(candidates[at]!.hash ^ key) * length + at
@@ -156,7 +168,10 @@ function mayBeNear(aMs: number, bMs: number): boolean {
   return Math.max(aMs, bMs) <= PROXIMITY.nearMs || Math.abs(aMs - bMs) <= PROXIMITY.similarMs
 }
 
-/** Peers by rule 2: 4 % of the swarm, from 2 to 12. Some of them are far from the client, and must not outnumber its neighbours. */
+/**
+ * Peers by rule 2: 4 % of the swarm, from 2 to 12. Some of them are far from the client, and must
+ * not outnumber its neighbours.
+ */
 function roomIfFar(peers: number): number {
   return Math.max(2, Math.min(12, Math.floor(peers / 25)))
 }
@@ -166,7 +181,10 @@ function randomCount(near: number): number {
   return Math.max(2, Math.ceil(near / 3))
 }
 
-/** Whether less than a quarter of the peers have a round-trip time. The others count once per address, so that one host cannot tip this with many ports. */
+/**
+ * Whether less than a quarter of the peers have a round-trip time. The others count once per
+ * address, so that one host cannot tip this with many ports.
+ */
 function isMostlyUnmeasured(candidates: readonly Candidate[]): boolean {
   const unmeasured = candidates.filter(({ roundTrip }) => roundTrip === undefined)
   const addresses = new Set(unmeasured.map(({ peer }) => peer.ip))

@@ -1,6 +1,7 @@
-// The answers to DHT queries, and their encoding. A "compact" node or peer is its binary form (../addresses.ts). This module does not use
-// bencode.ts, because up to 20,000 answers per second are encoded here. It writes each in one pass over a buffer, with the keys in the
-// order that bencode requires. That takes 2.5 µs for 8 nodes and 50 peers.
+// The answers to DHT queries, and their encoding. A "compact" node or peer is its binary form
+// (../addresses.ts). This module does not use bencode.ts, because up to 20,000 answers per second
+// are encoded here. It writes each in one pass over a buffer, with the keys in the order that
+// bencode requires. That takes 2.5 µs for 8 nodes and 50 peers.
 
 import type { KrpcErrorName } from '@halley/mainline'
 import {
@@ -27,7 +28,10 @@ export interface Reply {
   /** Filters of the seeds, and of the peers that are still downloading (BEP 33). */
   readonly filters?: { readonly seeds: Uint8Array; readonly peers: Uint8Array }
   readonly item?: { readonly v: Uint8Array; readonly k?: Uint8Array; readonly sig?: Uint8Array }
-  /** Sequence number of the item. It is also sent without the item, if the client already has that version (BEP 44). */
+  /**
+   * Sequence number of the item. It is also sent without the item, if the client already has that
+   * version (BEP 44).
+   */
   readonly seq?: number | bigint
   readonly sample?: { readonly interval: number; readonly num: number; readonly hashes: Uint8Array }
 }
@@ -86,8 +90,9 @@ function shouldWrite(nodes: Uint8Array | undefined, { values = [] }: Reply): nod
 }
 
 /**
- * Writes as much of the answer as fits into a packet (BEP 32): first the nodes of the client's family, then those of the other one, then
- * peers. With filters, the nodes of the other family are omitted (BEP 33). An item that fills the packet is sent without nodes and peers.
+ * Writes as much of the answer as fits into a packet (BEP 32): first the nodes of the client's
+ * family, then those of the other one, then peers. With filters, the nodes of the other family are
+ * omitted (BEP 33). An item that fills the packet is sent without nodes and peers.
  */
 export function encodeInFull(
   transaction: Uint8Array,
@@ -124,8 +129,8 @@ function peersIn(room: number, family: Family): number {
 }
 
 /**
- * Writes an answer of at most `max` bytes, with the most important parts: the id and the token, then peers, then nodes. Undefined if not
- * even the id fits. proofs.ts says when that is needed.
+ * Writes an answer of at most `max` bytes, with the most important parts: the id and the token,
+ * then peers, then nodes. Undefined if not even the id fits. proofs.ts says when that is needed.
  */
 export function encodeWithin(
   transaction: Uint8Array,
@@ -157,7 +162,10 @@ const IP_FRAME = 6
 const VALUES_FRAME = 10
 /** Bytes of `6:nodes6` and a length of three digits with its colon. */
 const NODES_FRAME = 12
-/** Bytes of the id, the token, a transaction of 8 bytes, the client's IPv6 address, and the frames of two lists of nodes. */
+/**
+ * Bytes of the id, the token, a transaction of 8 bytes, the client's IPv6 address, and the frames
+ * of two lists of nodes.
+ */
 const FRAME = 115
 /** Bytes of both filters with their keys. */
 const FILTERS = 532
@@ -209,7 +217,8 @@ class Writer {
   values(peers: readonly Endpoint[]): void {
     const buffer = this.#buffer
     this.ascii('6:valuesl')
-    // There may be a hundred peers. Calling `ascii` for the few characters of each would double the time.
+    // There may be a hundred peers. Calling `ascii` for the few characters of each would double the
+    // time.
     for (const peer of peers) {
       if (peer.ip.includes(':')) buffer[this.#at++] = ONE
       buffer[this.#at] = peer.ip.includes(':') ? EIGHT : SIX

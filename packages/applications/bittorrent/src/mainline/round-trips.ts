@@ -1,10 +1,13 @@
-// Measures the round-trip time to the clients of the DHT, for proximity.ts. Clients do not say where they are, but they answer pings.
+// Measures the round-trip time to the clients of the DHT, for proximity.ts. Clients do not say
+// where they are, but they answer pings.
 //
-// A client's first request for peers waits while it is pinged three times in a row, but no longer than `PROOF_MS`. Each later request adds a
-// ping. The shortest time counts, because queues and busy machines only add to it. A client cannot appear nearer than it is, since its reply
-// needs the random transaction id of the ping.
+// A client's first request for peers waits while it is pinged three times in a row, but no longer
+// than `PROOF_MS`. Each later request adds a ping. The shortest time counts, because queues and
+// busy machines only add to it. A client cannot appear nearer than it is, since its reply needs the
+// random transaction id of the ping.
 //
-// A client is an address with a port: hosts that share an address may be far apart, and must not change each other's times.
+// A client is an address with a port: hosts that share an address may be far apart, and must not
+// change each other's times.
 
 import { type Endpoint, showEndpoint } from '@halley/mainline'
 import { LruMap } from '@halley/model'

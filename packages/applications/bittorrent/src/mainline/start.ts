@@ -1,11 +1,15 @@
-// Starts a node of BitTorrent's Mainline DHT: connects the other modules of this folder to sockets, the clock and timers.
+// Starts a node of BitTorrent's Mainline DHT: connects the other modules of this folder to sockets,
+// the clock and timers.
 //
-// The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table (BEP 32, BEP 45), and both answer for the
-// same swarms. There are no built-in bootstrap nodes: it starts from those that the operator names, from the other gateways of its
-// network, and from nodes that query it.
+// The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table
+// (BEP 32, BEP 45), and both answer for the same swarms. There are no built-in bootstrap nodes: it
+// starts from those that the operator names, from the other gateways of its network, and from nodes
+// that query it.
 //
-// Each address has a `MainlineNode`, which sends and receives queries. They share `Answers`, which computes the answer to a query. For that, `Nearest` selects
-// the nodes to name, from the routing tables and the `OtherGateways`, and `Tokens` checks that a client which announces itself receives at its address.
+// Each address has a `MainlineNode`, which sends and receives queries. They share `Answers`, which
+// computes the answer to a query. For that, `Nearest` selects the nodes to name, from the routing
+// tables and the `OtherGateways`, and `Tokens` checks that a client which announces itself receives
+// at its address.
 
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
@@ -46,7 +50,10 @@ export interface MainlineOptions {
   readonly items: Items
   /** HOST:PORT of one IPv4 address, one IPv6 address, or both. Port 0 takes a free one. */
   readonly listen: readonly string[]
-  /** HOST:PORT of Mainline nodes to join. Default: none, so that this node waits for others to find it. */
+  /**
+   * HOST:PORT of Mainline nodes to join. Default: none, so that this node waits for others to find
+   * it.
+   */
   readonly bootstrap?: readonly string[]
   /** Accepted announcements per second. Default: see limits.ts. */
   readonly rates?: RateOptions
@@ -76,7 +83,10 @@ export interface Mainline {
   readonly addresses: readonly string[]
   /** The current id of the node at each address. */
   contacts(): Contact[]
-  /** Replaces the list of the other gateways of the network. Those that answer a ping are named to clients. */
+  /**
+   * Replaces the list of the other gateways of the network. Those that answer a ping are named to
+   * clients.
+   */
   setGateways(others: readonly Contact[]): void
   /** Number of the other gateways that answer, counted separately for IPv4 and IPv6. */
   otherGateways(): number
@@ -147,7 +157,9 @@ export async function startMainline(options: MainlineOptions): Promise<Mainline>
 
 /** How often waiting answers and open queries are checked for their timeouts. */
 const EXPIRE_MS = 50
-/** How often the routing table is checked for questionable nodes, and the other gateways are pinged. */
+/**
+ * How often the routing table is checked for questionable nodes, and the other gateways are pinged.
+ */
 const MAINTAIN_MS = 30_000
 
 interface Parts extends IdStore {
@@ -245,7 +257,10 @@ class Listener {
     })
   }
 
-  /** An interval timer that reports errors as faults. The timers process untrusted data from other nodes, and no caller would catch an error. */
+  /**
+   * An interval timer that reports errors as faults. The timers process untrusted data from other
+   * nodes, and no caller would catch an error.
+   */
   #every(ms: number, work: () => void): NodeJS.Timeout {
     return setInterval(() => {
       try {
@@ -264,7 +279,10 @@ class Listener {
     this.probe(others.listed)
   }
 
-  /** The addresses of the bootstrap nodes. Names that cannot be resolved are omitted, and tried again until the node has joined. */
+  /**
+   * The addresses of the bootstrap nodes. Names that cannot be resolved are omitted, and tried
+   * again until the node has joined.
+   */
   async #resolved(): Promise<Endpoint[]> {
     const resolving = this.#parts.entries.map(async ({ host, port }) => {
       const found = await lookup(host, { family: this.#family }).catch(() => undefined)

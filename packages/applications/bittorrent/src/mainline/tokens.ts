@@ -1,12 +1,14 @@
-// Issues and verifies the write tokens of the Mainline DHT (BEP 5). A client gets a token with the answer to get_peers, and has to send it
-// with an announcement. That proves that it receives packets at its address. A token is a hash of the address and a changing secret, so no
-// list of tokens is needed.
+// Issues and verifies the write tokens of the Mainline DHT (BEP 5). A client gets a token with the
+// answer to get_peers, and has to send it with an announcement. That proves that it receives
+// packets at its address. A token is a hash of the address and a changing secret, so no list of
+// tokens is needed.
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { TOKEN_SECRET_MS } from './limits.ts'
 
 /**
- * Tokens are short, so that an answer with one peer is not longer than its query. An attacker with a forged address cannot guess one,
- * because the rate limit of announcements also limits the guesses (answers.ts).
+ * Tokens are short, so that an answer with one peer is not longer than its query. An attacker with
+ * a forged address cannot guess one, because the rate limit of announcements also limits the
+ * guesses (answers.ts).
  */
 const TOKEN_BYTES = 4
 
@@ -15,7 +17,10 @@ export class Tokens {
   #secret: Uint8Array
   #previousSecret: Uint8Array
   #rotatedAt: number
-  /** Cache of the tokens by address, because hashing is the most expensive part of an answer. It is emptied when the secret changes. */
+  /**
+   * Cache of the tokens by address, because hashing is the most expensive part of an answer. It is
+   * emptied when the secret changes.
+   */
   readonly #cache = new Map<string, Buffer>()
 
   /** @param draw returns 16 random bytes */

@@ -1,5 +1,6 @@
-// Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). This is the crawler's `Walker` for
-// Mainline: packages/measuring/lab/src/crawl/walker.ts describes its members.
+// Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). This is the
+// crawler's `Walker` for Mainline: packages/measuring/lab/src/crawl/walker.ts describes its
+// members.
 //
 // IPv4 and IPv6 are two networks, with their own ids and tables (BEP 32). A walker stays in one.
 import { randomBytes } from 'node:crypto'
@@ -64,21 +65,31 @@ export interface MainlineWalker extends AsyncDisposable {
   ): Promise<Link | Failure>
 }
 
-/** How often a query is sent, and at which interval. A node that has answered gets more tries, because its table needs dozens of answers. */
+/**
+ * How often a query is sent, and at which interval. A node that has answered gets more tries,
+ * because its table needs dozens of answers.
+ */
 const TRIES = {
   first: { count: 3, everyMs: 2_000 },
   brief: { count: 3, everyMs: 700 },
   later: { count: 5, everyMs: 2_000 }
 }
-/** libtorrent bans an address that sends 50 packets in ten seconds. So after a burst, the crawler pauses before each query, also across visits. */
+/**
+ * libtorrent bans an address that sends 50 packets in ten seconds. So after a burst, the crawler
+ * pauses before each query, also across visits.
+ */
 const PACE = { burst: 20, pauseMs: 400 }
-/** The end of each crawler's id. Some clients ignore the read-only flag, and list the crawlers of earlier runs too. */
+/**
+ * The end of each crawler's id. Some clients ignore the read-only flag, and list the crawlers of
+ * earlier runs too.
+ */
 const MARK = Buffer.from('HLcrawl')
 /** How the crawler names itself in each packet: HL, and its version. */
 const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
 /**
- * A read-only node cannot prove its address, so a gateway of Halley sends it no more bytes than it has sent (proofs.ts). With this padding, a
- * query is as long as an answer with eight nodes. Only a node whose first answer had fewer gets it.
+ * A read-only node cannot prove its address, so a gateway of Halley sends it no more bytes than it
+ * has sent (proofs.ts). With this padding, a query is as long as an answer with eight nodes. Only a
+ * node whose first answer had fewer gets it.
  */
 const PADDING = {
   4: Buffer.alloc(BUCKET_NODES * NODE_BYTES[4]),
@@ -97,7 +108,8 @@ type Answer = Response & { readonly version: Bencoded | undefined }
 /**
  * @param addresses HOST:PORT of one node, or of several. The first valid one decides the IP version
  * @param skipped is told of each invalid address, as long as another is valid or known
- * @param known IP:PORT of the nodes that earlier crawls have found. They stand in for a start address whose name no longer resolves
+ * @param known IP:PORT of the nodes that earlier crawls have found. They stand in for a start
+ *   address whose name no longer resolves
  * @throws MainlineError ADDRESS_INVALID; BittorrentError PORT_IN_USE, LISTEN_FAILED
  */
 export async function walkMainline(
@@ -119,7 +131,8 @@ export async function walkMainline(
   if (startIps.length === 0 && errors.length > 0) throw errors[0]
   for (const error of errors) skipped(error)
   const family = familyOf(startIps[0] ?? '')
-  // Nodes may return addresses in the crawler's local network. Those are only queried if the crawl started there.
+  // Nodes may return addresses in the crawler's local network. Those are only queried if the crawl
+  // started there.
   const scopes = [...new Set(startIps.map(scopeOf))]
   const own = Buffer.concat([randomBytes(ID_BYTES - MARK.length), MARK])
   const waiting = new Map<string, (answer: Answer | undefined) => void>()
@@ -220,7 +233,8 @@ export async function walkMainline(
           const contacts = nodesIn(answer, family)
             .filter((contact) => !MARK.equals(contact.id.subarray(-MARK.length)))
             .map((contact) => ({ id: hexOf(contact.id), addresses: [showEndpoint(contact)] }))
-          // A bootstrap server may answer under a new id each time. Its contacts still lead into the network.
+          // A bootstrap server may answer under a new id each time. Its contacts still lead into
+          // the network.
           return hexOf(answer.id) === hexOf(id)
             ? { target, contacts }
             : { outcome: 'OTHER_ID', contacts }
@@ -231,7 +245,10 @@ export async function walkMainline(
   }
 }
 
-/** Returns a function that books a query to a node, and says how many milliseconds it has to wait: a token bucket for each node. */
+/**
+ * Returns a function that books a query to a node, and says how many milliseconds it has to wait: a
+ * token bucket for each node.
+ */
 export function createPacer(): (node: string, now: number) => number {
   /** When each bucket is full again, least recently used first. */
   const fullAt = new Map<string, number>()

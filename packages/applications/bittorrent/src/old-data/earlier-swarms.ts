@@ -1,6 +1,7 @@
-// Migrates the trackers' swarms from the releases that kept them in objects, together with those of the DHT.
-// At its first start with a table of swarms, a gateway copies the peers from the objects that its node has.
-// Otherwise an upgrade would leave the swarms empty until the clients next announce themselves.
+// Migrates the trackers' swarms from the releases that kept them in objects, together with those of
+// the DHT. At its first start with a table of swarms, a gateway copies the peers from the objects
+// that its node has. Otherwise an upgrade would leave the swarms empty until the clients next
+// announce themselves.
 import { setTimeout } from 'node:timers/promises'
 import type { HalleyNode } from 'halley'
 import { BittorrentError } from '../errors.ts'
@@ -10,7 +11,10 @@ import type { SwarmKeeper } from '../swarm/keeper.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 
 const ROOT_KEY = /^bittorrent\/([46])\/([\da-f]{40})$/
-/** The other nodes may be starting too. After this many failures in all, the remaining peers are left to announce themselves again. */
+/**
+ * The other nodes may be starting too. After this many failures in all, the remaining peers are
+ * left to announce themselves again.
+ */
 const MAX_FAILURES = 1_000
 const RETRY_MS = 1_000
 

@@ -1,5 +1,6 @@
-// pkarr's signed packets: DNS records under an Ed25519 key. A relay exchanges them in this form, and stores them as mutable items of BEP 44
-// (../items/item.ts), whose sequence number is the timestamp:
+// pkarr's signed packets: DNS records under an Ed25519 key. A relay exchanges them in this form,
+// and stores them as mutable items of BEP 44 (../items/item.ts), whose sequence number is the
+// timestamp:
 //
 //   signature (64 bytes) · timestamp in microseconds (8 bytes, big-endian) · DNS packet (at most 1,000 bytes)
 
@@ -19,7 +20,10 @@ export interface SignedPacket {
   readonly ttl: number
 }
 
-/** A public key in z-base-32, in either case. Its 52 characters have 260 bits, of which the last four are padding. */
+/**
+ * A public key in z-base-32, in either case. Its 52 characters have 260 bits, of which the last
+ * four are padding.
+ */
 export function parsePublicKey(text: string): Buffer | undefined {
   const digits = [...text.toLowerCase()].map((character) => Z_BASE_32.indexOf(character))
   if (digits.length !== 52 || digits.includes(-1)) return undefined
@@ -27,7 +31,10 @@ export function parsePublicKey(text: string): Buffer | undefined {
   return Buffer.from((bits >> 4n).toString(16).padStart(64, '0'), 'hex')
 }
 
-/** A timestamp as the sequence number of an item. Like the bencode decoder, this returns a number if that is safe, because items compare with `===`. */
+/**
+ * A timestamp as the sequence number of an item. Like the bencode decoder, this returns a number if
+ * that is safe, because items compare with `===`.
+ */
 export function seqOf(timestamp: bigint): number | bigint {
   return timestamp > Number.MAX_SAFE_INTEGER ? timestamp : Number(timestamp)
 }
@@ -43,7 +50,9 @@ export function itemOf(k: Uint8Array, payload: Buffer): Item | string {
   return ttlOf(packet) === undefined ? 'the DNS packet is malformed' : item
 }
 
-/** Undefined if the item is not a signed packet: BitTorrent clients can store any value under a key. */
+/**
+ * Undefined if the item is not a signed packet: BitTorrent clients can store any value under a key.
+ */
 export function packetOf({ v, sig, seq }: Item): SignedPacket | undefined {
   const [length = ''] = /^\d+:/.exec(Buffer.from(v.subarray(0, 8)).toString('latin1')) ?? []
   const packet = Buffer.from(v.subarray(length.length))

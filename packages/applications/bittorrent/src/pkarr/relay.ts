@@ -1,5 +1,6 @@
-// A relay for pkarr, which publishes signed DNS records under public keys (github.com/pubky/pkarr). It serves `GET` and `PUT` of a key's packet. Packets
-// are stored as the items that the Mainline node serves too, so both kinds of client see the same. It needs no token, because a packet's
+// A relay for pkarr, which publishes signed DNS records under public keys (github.com/pubky/pkarr).
+// It serves `GET` and `PUT` of a key's packet. Packets are stored as the items that the Mainline
+// node serves too, so both kinds of client see the same. It needs no token, because a packet's
 // signature says who may write it.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -121,7 +122,8 @@ async function get(
     'last-modified': httpDate(Number(packet.timestamp / 1_000n)),
     'memento-datetime': httpDate(item.heardAt ?? wallMs())
   }
-  // The timestamp is not rounded to a second, as in pkarr's own relay. The client may have an earlier packet of the same second.
+  // The timestamp is not rounded to a second, as in pkarr's own relay. The client may have an
+  // earlier packet of the same second.
   if (packet.timestamp <= 1_000 * Date.parse(headers['if-modified-since'] ?? ''))
     return { status: 304, headers: caching }
   return {

@@ -1,5 +1,6 @@
-// Enforces a change of the trackers' policy: runs a pass over all swarms, which removes the peers of torrents or keys that are now refused.
-// Changes that come during a pass share the next one, and a pass that fails is repeated.
+// Enforces a change of the trackers' policy: runs a pass over all swarms, which removes the peers
+// of torrents or keys that are now refused. Changes that come during a pass share the next one, and
+// a pass that fails is repeated.
 import { Serial } from '../shared-map.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 import type { Policy } from './policy.ts'
@@ -39,8 +40,9 @@ export class Enforcement {
 }
 
 /**
- * Makes the pass that removes the peers of users whose keys (passkeys) have ended, that is, were revoked or have expired, so that a private
- * tracker no longer offers them. It visits all peers, and so is skipped unless a key has ended since the last pass.
+ * Makes the pass that removes the peers of users whose keys (passkeys) have ended, that is, were
+ * revoked or have expired, so that a private tracker no longer offers them. It visits all peers,
+ * and so is skipped unless a key has ended since the last pass.
  */
 export function endedKeysPass(policy: Policy, table: SwarmTable): () => Promise<void> {
   // The entries of the list of keys that the last pass has enforced.

@@ -1,5 +1,6 @@
-// Parses lists of info-hashes. The format is that of opentracker's access lists: a line begins with 40 hex digits, and the rest is a comment.
-// Unlike opentracker, this reports other lines, because a hash that lost a digit would silently stay allowed or denied.
+// Parses lists of info-hashes. The format is that of opentracker's access lists: a line begins with
+// 40 hex digits, and the rest is a comment. Unlike opentracker, this reports other lines, because a
+// hash that lost a digit would silently stay allowed or denied.
 import { ModelError } from '@halley/model'
 
 /** The most info-hashes in a list. Its shards then have 940 KB each (shared-list.ts). */

@@ -1,11 +1,14 @@
-// The policy of the network's trackers: settings, the lists of allowed and denied torrents, and users' keys (passkeys). It is stored in the
-// network, and every gateway watches it, so a change applies everywhere without a restart.
+// The policy of the network's trackers: settings, the lists of allowed and denied torrents, and
+// users' keys (passkeys). It is stored in the network, and every gateway watches it, so a change
+// applies everywhere without a restart.
 //
-// If a gateway reaches no copy of the stored policy, it looks as if none was ever set. A private tracker must not open to everybody then,
-// so a gateway also saves the policy in its data folder. With that it can start without a quorum, too.
+// If a gateway reaches no copy of the stored policy, it looks as if none was ever set. A private
+// tracker must not open to everybody then, so a gateway also saves the policy in its data folder.
+// With that it can start without a quorum, too.
 //
-// The settings, the secret and a deployed tracker object are in one shared map, which also names the current edition of each list. A list loads that edition in `follow`.
-// A watch reports changes only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
+// The settings, the secret and a deployed tracker object are in one shared map, which also names
+// the current edition of each list. A list loads that edition in `follow`. A watch reports changes
+// only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
 import { randomBytes } from 'node:crypto'
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -38,7 +41,10 @@ const FILE = 'tracker-policy.json'
 
 export class Policy implements Rules {
   settings = DEFAULT_SETTINGS
-  /** Secrets for the UDP tracker's connection ids. The first is the network's, once that is known. The previous one stays, so that its ids remain valid. */
+  /**
+   * Secrets for the UDP tracker's connection ids. The first is the network's, once that is known.
+   * The previous one stays, so that its ids remain valid.
+   */
   secrets: readonly string[] = [randomBytes(16).toString('base64url')]
   readonly lists: {
     readonly allow: SharedList
@@ -52,7 +58,10 @@ export class Policy implements Rules {
   readonly #watching = new AbortController()
   readonly #file: string | undefined
   #saved = '{}'
-  /** Whether the stored policy was read. It is loaded once its lists have arrived too, and only then are requests served. */
+  /**
+   * Whether the stored policy was read. It is loaded once its lists have arrived too, and only then
+   * are requests served.
+   */
   #isRead = false
   #isLoaded = false
   #waiting: PromiseWithResolvers<void> | undefined
@@ -86,7 +95,10 @@ export class Policy implements Rules {
     })
   }
 
-  /** What a request has to wait for, if anything: the policy and, if its key is not valid here, the keys that other gateways have just made. */
+  /**
+   * What a request has to wait for, if anything: the policy and, if its key is not valid here, the
+   * keys that other gateways have just made.
+   */
   loading(key?: string): Promise<void> | undefined {
     if (!isKey(key)) return this.#loading()
     const catchUp = () =>
@@ -144,7 +156,9 @@ export class Policy implements Rules {
     if (entry !== undefined) await this.#options.recentKeys?.add(entry)
   }
 
-  /** The tracker object that was deployed, if any. The same value is returned until the next deploy. */
+  /**
+   * The tracker object that was deployed, if any. The same value is returned until the next deploy.
+   */
   get object(): TrackerCode | undefined {
     const object = this.#map.get('object') as TrackerCode | undefined
     return typeof object?.code === 'string' ? object : undefined
@@ -164,7 +178,11 @@ export class Policy implements Rules {
     await this.#proposing
   }
 
-  /** Brings the lists, the secret and the settings in line with the stored policy, and calls the listeners. @param concernsTorrents false if only keys changed */
+  /**
+   * Brings the lists, the secret and the settings in line with the stored policy, and calls the
+   * listeners.
+   * @param concernsTorrents false if only keys changed
+   */
   #apply(concernsTorrents = true): void {
     const wasAllowedOnly = this.settings.allowedOnly
     const wasLoaded = this.#isLoaded

@@ -1,5 +1,6 @@
-// The users' keys (passkeys) that were changed in the last hour, as a table of the ledger (../ledger/ledger.ts). A gateway's watch reports a
-// change of the list of keys only after a delay. But a gateway reads the ledger before it answers, so with this table it never refuses a new key.
+// The users' keys (passkeys) that were changed in the last hour, as a table of the ledger
+// (../ledger/ledger.ts). A gateway's watch reports a change of the list of keys only after a delay.
+// But a gateway reads the ledger before it answers, so with this table it never refuses a new key.
 import type { Ledger } from '../ledger/ledger.ts'
 import { Table } from '../ledger/table.ts'
 import { KEY_BYTES } from './keys.ts'
@@ -44,7 +45,10 @@ export class RecentKeys {
     }
   }
 
-  /** Resolves when `find` knows every change that any gateway has acknowledged. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /**
+   * Resolves when `find` knows every change that any gateway has acknowledged.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
   catchUp(): Promise<void> {
     return this.#ledger.commitLazily()
   }

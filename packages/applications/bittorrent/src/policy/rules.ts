@@ -1,4 +1,5 @@
-// The interface through which the trackers and the DHT node consult the operator's policy, and its default settings. policy.ts implements it.
+// The interface through which the trackers and the DHT node consult the operator's policy, and its
+// default settings. policy.ts implements it.
 
 export interface Settings {
   /** Seconds between the announcements of a client. */
@@ -26,8 +27,10 @@ export const DEFAULT_SETTINGS: Settings = {
 export interface Rules {
   readonly settings: Settings
   /**
-   * Undefined once the policy is known. Until then nothing may be served, and requests wait for this promise.
-   * @param key if it is not valid here, the promise also waits for the keys that other gateways have just made
+   * Undefined once the policy is known. Until then nothing may be served, and requests wait for
+   * this promise.
+   * @param key if it is not valid here, the promise also waits for the keys that other gateways
+   *   have just made
    * @throws BittorrentError SWARM_UNREACHABLE
    */
   loading(key?: string): Promise<void> | undefined

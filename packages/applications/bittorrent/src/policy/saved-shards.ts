@@ -1,5 +1,6 @@
-// A gateway's own files of one shared list (shared-list.ts), with which it can start without a quorum. Its node's copies would not
-// do: the node need not hold every shard, and cannot tell a shard that it lacks from one that was never written.
+// A gateway's own files of one shared list (shared-list.ts), with which it can start without a
+// quorum. Its node's copies would not do: the node need not hold every shard, and cannot tell a
+// shard that it lacks from one that was never written.
 //
 // The file NAME-INDEX has the id of the edition, a line feed, and the shard.
 import { mkdir, rename, writeFile } from 'node:fs/promises'

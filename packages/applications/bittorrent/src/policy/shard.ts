@@ -1,8 +1,10 @@
-// One shard of a shared list (shared-list.ts): entries of a fixed width in one buffer, sorted by name.
+// One shard of a shared list (shared-list.ts): entries of a fixed width in one buffer, sorted by
+// name.
 //
 //   name │ time of the change in milliseconds (6 bytes) │ the second until which the name is listed (4 bytes)
 //
-// A removed name keeps its entry, with 0 as its last second. Of two entries for a name, the later one wins.
+// A removed name keeps its entry, with 0 as its last second. Of two entries for a name, the later
+// one wins.
 
 const STAMP_BYTES = 6
 
@@ -91,7 +93,9 @@ export class ShardFormat {
   }
 }
 
-/** For names that differ in their first bytes, this is several times faster than `Buffer.compare`. */
+/**
+ * For names that differ in their first bytes, this is several times faster than `Buffer.compare`.
+ */
 function compare(a: Uint8Array, atA: number, b: Uint8Array, atB: number, length: number): number {
   for (let index = 0; index < length; index++) {
     const difference = a[atA + index]! - b[atB + index]!

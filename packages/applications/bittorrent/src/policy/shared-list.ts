@@ -1,8 +1,9 @@
-// A list of up to millions of names that all gateways share: allowed torrents, denied torrents, or keys. It is stored as 64 plain values
-// (shard.ts), which each gateway watches and keeps in memory. A change rewrites only its shards, and concurrent changes merge.
+// A list of up to millions of names that all gateways share: allowed torrents, denied torrents, or
+// keys. It is stored as 64 plain values (shard.ts), which each gateway watches and keeps in memory.
+// A change rewrites only its shards, and concurrent changes merge.
 //
-// A list is replaced by writing a new edition under other keys, and then naming it in the policy. A gateway switches when it has all shards,
-// so it never applies half a list.
+// A list is replaced by writing a new edition under other keys, and then naming it in the policy. A
+// gateway switches when it has all shards, so it never applies half a list.
 import { randomBytes } from 'node:crypto'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { PLAIN_VALUE_BYTES, TRACKER_PREFIX } from '@halley/model'
@@ -64,7 +65,9 @@ export class SharedList {
     return this.#current === this.#named
   }
 
-  /** The second until which a name is listed: 0 if it was removed, and undefined if it never was. */
+  /**
+   * The second until which a name is listed: 0 if it was removed, and undefined if it never was.
+   */
   until(name: Uint8Array): number | undefined {
     const shard = this.#current?.shards[shardOf(name)]
     if (shard === undefined) return undefined
@@ -118,16 +121,21 @@ export class SharedList {
     const edition = { id, shards: Array(SHARDS).fill(undefined), watching: new AbortController() }
     this.#named = edition
     const parts = { ...this.#parts, onUnreachable: () => this.restore() }
-    // A watch begins with a read. Reading all shards at once would move 30 MB for a million names, and other requests would time out.
+    // A watch begins with a read. Reading all shards at once would move 30 MB for a million names,
+    // and other requests would time out.
     void inParallel(edition.shards.keys(), (index) =>
       watch(parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
-        // Any later edition was written whole, so a shard that is not found is unreachable, and not empty.
+        // Any later edition was written whole, so a shard that is not found is unreachable, and not
+        // empty.
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
       })
     )
   }
 
-  /** Loads the named edition as this gateway has saved it. The watches add later changes once the network is back. */
+  /**
+   * Loads the named edition as this gateway has saved it. The watches add later changes once the
+   * network is back.
+   */
   async restore(): Promise<void> {
     const edition = this.#named
     if (edition === undefined || this.isUpToDate) return
@@ -148,7 +156,8 @@ export class SharedList {
   }
 
   /**
-   * Lists the names until `until`, in seconds since 1970, or removes them if it is 0. Resolves when that is durable and in force here.
+   * Lists the names until `until`, in seconds since 1970, or removes them if it is 0. Resolves when
+   * that is durable and in force here.
    * @param names concatenated, each of the fixed width
    */
   async change(names: Buffer, until: number): Promise<void> {
@@ -181,7 +190,8 @@ export class SharedList {
   }
 
   /**
-   * Resolves when the list has exactly these names, durably and here. If it fails, the list is the old one or the new one.
+   * Resolves when the list has exactly these names, durably and here. If it fails, the list is the
+   * old one or the new one.
    * @param names as for `change`
    */
   async replace(names: Buffer): Promise<void> {
@@ -232,7 +242,10 @@ export class SharedList {
     return edition
   }
 
-  /** Merges stored values into a shard. Once the named edition has all its shards, it comes into force. */
+  /**
+   * Merges stored values into a shard. Once the named edition has all its shards, it comes into
+   * force.
+   */
   #take(edition: Edition, index: number, values: readonly unknown[]): void {
     const before = edition.shards[index]
     const shard = this.#merged(before, values)
@@ -254,7 +267,9 @@ export class SharedList {
     )
   }
 
-  /** The names of each shard. They are made on demand, because a million views would take 100 MB. */
+  /**
+   * The names of each shard. They are made on demand, because a million views would take 100 MB.
+   */
   async #split(names: Buffer): Promise<{ index: number; names(): Buffer[] }[]> {
     const { nameBytes } = this.#format
     const offsets = Array.from({ length: SHARDS }, (): number[] => [])
@@ -283,7 +298,10 @@ interface WatchParts extends Pick<ListParts, 'node' | 'onFailure'> {
   onUnreachable?(): Promise<unknown>
 }
 
-/** Passes on each state of an object, until the signal aborts. Resolves when the first read has ended, and never rejects. */
+/**
+ * Passes on each state of an object, until the signal aborts. Resolves when the first read has
+ * ended, and never rejects.
+ */
 export function watch(
   { node, onFailure, onUnreachable }: WatchParts,
   key: string,
@@ -323,7 +341,9 @@ export function watch(
   return promise
 }
 
-/** The shard of a name. Names may differ only in their last bytes, so all bytes are hashed (FNV-1a). */
+/**
+ * The shard of a name. Names may differ only in their last bytes, so all bytes are hashed (FNV-1a).
+ */
 function shardOf(name: Uint8Array): number {
   let hash = 0x811c9dc5
   for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name[at]!, 0x01000193)

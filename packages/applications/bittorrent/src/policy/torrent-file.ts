@@ -1,5 +1,6 @@
-// Computes the info-hashes of a `.torrent` file. They cover the original bytes of its `info`: clients
-// accept files whose bencode is not canonical, and encoding those again would give another hash.
+// Computes the info-hashes of a `.torrent` file. They cover the original bytes of its `info`:
+// clients accept files whose bencode is not canonical, and encoding those again would give another
+// hash.
 import { hash } from 'node:crypto'
 import { MainlineError, rawEntries } from '@halley/mainline'
 import { invalid } from '../errors.ts'

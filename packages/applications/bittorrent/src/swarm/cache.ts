@@ -1,5 +1,6 @@
-// The swarms that a gateway has in memory (swarm.ts). The cache is bounded by its swarms and by their peers, and drops the least recently used swarm
-// first. Announcements in flight are not affected by that, because they refer to their swarm directly.
+// The swarms that a gateway has in memory (swarm.ts). The cache is bounded by its swarms and by
+// their peers, and drops the least recently used swarm first. Announcements in flight are not
+// affected by that, because they refer to their swarm directly.
 
 import type { Family } from '@halley/mainline'
 import { swarmName } from '../swarms.ts'

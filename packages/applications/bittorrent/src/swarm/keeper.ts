@@ -1,12 +1,14 @@
-// The store of swarms for the Mainline DHT, and for a tracker object that keeps its peers (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
-// by an announcement. The peers are stored in Halley objects (swarm.aso.js), so every gateway can answer for every swarm. This module is a
-// cache in front of those objects:
+// The store of swarms for the Mainline DHT, and for a tracker object that keeps its peers
+// (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it by an
+// announcement. The peers are stored in Halley objects (swarm.aso.js), so every gateway can answer
+// for every swarm. This module is a cache in front of those objects:
 //
 //   announcement ──► writes.ts collects a batch ──► puts.ts writes it ──────────────► object
 //   request      ◄── cache.ts, about a second old ◄── reads.ts refreshes the cache ◄───┘
 //
-// A peer's announcement is stored in one of two ways. `announce` resolves when its put is durable. `defer` returns at once, and leaves the put for
-// later, so that a busy gateway can still answer in time.
+// A peer's announcement is stored in one of two ways. `announce` resolves when its put is durable.
+// `defer` returns at once, and leaves the put for later, so that a busy gateway can still answer in
+// time.
 
 import { steadyMs, wallMs } from '@halley/clock'
 import { type Endpoint, type Family, familyOf } from '@halley/mainline'
@@ -48,13 +50,23 @@ import { type Write, Writes } from './writes.ts'
 export interface KeeperOptions {
   /** Code of the object that holds a swarm, for swarms that are announced for the first time. */
   readonly code: string
-  /** What the code declares, if it is the operator's. Only the peers that it returns are offered then. */
+  /**
+   * What the code declares, if it is the operator's. Only the peers that it returns are offered
+   * then.
+   */
   readonly declared?: Pick<TrackerCode, 'perClient' | 'probe'>
-  /** Caches all peers of each object, as candidates for a chooser. Default: only those that it offers. */
+  /**
+   * Caches all peers of each object, as candidates for a chooser. Default: only those that it
+   * offers.
+   */
   readonly cachesAll?: boolean
-  /** How many peers of one public address a swarm keeps (../address-limit.ts). Default: no limit. */
+  /**
+   * How many peers of one public address a swarm keeps (../address-limit.ts). Default: no limit.
+   */
   readonly peersPerAddress?: number
-  /** Lets a busy gateway skip the gets of unknown and unchanged swarms. Default: it makes them all. */
+  /**
+   * Lets a busy gateway skip the gets of unknown and unchanged swarms. Default: it makes them all.
+   */
   readonly checksumOf?: ChecksumOf
   /** Called with each get and put that fails. */
   readonly onError?: (error: BittorrentError) => void
@@ -62,7 +74,9 @@ export interface KeeperOptions {
   readonly prefix?: string
   /** Milliseconds since 1970, for the records of peers. Default: the wall clock. */
   readonly now?: () => number
-  /** Milliseconds for waits and ages. Default: `now` if it is given, otherwise the monotonic clock. */
+  /**
+   * Milliseconds for waits and ages. Default: `now` if it is given, otherwise the monotonic clock.
+   */
   readonly steady?: () => number
   /** Default: gets and puts wait for as long as it takes. */
   readonly load?: Load
@@ -171,7 +185,10 @@ export class SwarmKeeper implements Swarms {
     afterPut()
   }
 
-  /** Adds a peer with a later put (writes.ts). Ask `canDefer` first. @param onPut is told the outcome of each attempt */
+  /**
+   * Adds a peer with a later put (writes.ts). Ask `canDefer` first.
+   * @param onPut is told the outcome of each attempt
+   */
   defer(
     infoHash: Uint8Array,
     address: Endpoint,
@@ -206,12 +223,18 @@ export class SwarmKeeper implements Swarms {
     return this.#writes.canDefer(cached?.objectsOf(knownPeer(peer, false)).at(-1))
   }
 
-  /** Drops the deferred announcements of refused torrents, or they would return when the refusal is lifted. */
+  /**
+   * Drops the deferred announcements of refused torrents, or they would return when the refusal is
+   * lifted.
+   */
   dropRefused(admits: (infoHash: Uint8Array) => boolean): void {
     this.#writes.dropDeferred(({ swarm }) => !admits(swarm.infoHash))
   }
 
-  /** Removes all peers of a swarm. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
+  /**
+   * Removes all peers of a swarm.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED
+   */
   async end(infoHash: Uint8Array): Promise<void> {
     for (const family of [4, 6] as const) {
       const swarm = this.#swarm(infoHash, family)
@@ -243,7 +266,8 @@ export class SwarmKeeper implements Swarms {
     const object = swarm.objectsOf(peer).at(-1) as SwarmObject
     const afterPut = (error?: unknown) => {
       if (error !== undefined && hasCompleted) this.#completions.forget(clientNames)
-      // During an outage, the queue keeps retrying the announcements of the DHT (writes.ts), so their peers can be offered already.
+      // During an outage, the queue keeps retrying the announcements of the DHT (writes.ts), so
+      // their peers can be offered already.
       const isRetried = what.isPublic && isOutage(error) && error.code === 'SWARM_UNREACHABLE'
       if (error === undefined || isRetried) this.#offer(swarm, peer)
     }
@@ -259,7 +283,10 @@ export class SwarmKeeper implements Swarms {
     else swarm.announced(peer, false, this.#now())
   }
 
-  /** Removes the peer from every object that may have it, including those that stored it before the swarm was split. */
+  /**
+   * Removes the peer from every object that may have it, including those that stored it before the
+   * swarm was split.
+   */
   async #remove(swarm: Swarm, peer: KnownPeer, retryUntil?: number): Promise<void> {
     const puts = swarm
       .objectsOf(peer)
@@ -331,7 +358,10 @@ export class SwarmKeeper implements Swarms {
     return this.#cache.size
   }
 
-  /** Whether a get is due, but the node's own copy shows that it would bring no news. That copy may lag, so a lightly loaded gateway still asks. */
+  /**
+   * Whether a get is due, but the node's own copy shows that it would bring no news. That copy may
+   * lag, so a lightly loaded gateway still asks.
+   */
   #skipsGet(swarm: Swarm | undefined, infoHash: Uint8Array, family: Family): boolean {
     if (this.#checksumOf === undefined) return false
     const now = this.#now()
@@ -342,13 +372,17 @@ export class SwarmKeeper implements Swarms {
     }
     if (this.#getAllowance.take(now)) return false
     const storedChecksum = this.#checksumOf(rootKey(this.prefix, infoHash, family))
-    // A checksum is undefined if only a get can tell, and null if the object does not exist (shortcuts.ts).
+    // A checksum is undefined if only a get can tell, and null if the object does not exist
+    // (shortcuts.ts).
     if (storedChecksum === undefined) return false
     if (swarm === undefined) return storedChecksum === null
     return storedChecksum === swarm.root.checksum
   }
 
-  /** Asks the root on behalf of one client, and one random branch of each level if the swarm has split. */
+  /**
+   * Asks the root on behalf of one client, and one random branch of each level if the swarm has
+   * split.
+   */
   async #askFor(swarm: Swarm, requester: Endpoint, want: PeerQuery): Promise<SwarmPeer[]> {
     const payload = { most: want.max, client: { ...clientOf(requester, want) } }
     const lists: KnownPeer[][] = []
@@ -366,7 +400,10 @@ export class SwarmKeeper implements Swarms {
       .slice(0, want.max)
   }
 
-  /** Waits until the swarm's objects have been read again. During an outage, the cached peers are served instead, if there are any. */
+  /**
+   * Waits until the swarm's objects have been read again. During an outage, the cached peers are
+   * served instead, if there are any.
+   */
   async #awaitRefresh(swarm: Swarm, ip: string): Promise<void> {
     const refreshed = this.#reads.catchUp(swarm, ip)
     try {
@@ -408,7 +445,10 @@ export class SwarmKeeper implements Swarms {
     return { 4: await countsOf(4), 6: await countsOf(6) }
   }
 
-  /** A peer of a split swarm may occur twice. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /**
+   * A peer of a split swarm may occur twice.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
   async readPeers(infoHash: Uint8Array): Promise<SwarmPeer[]> {
     const viewsOf = (family: Family) =>
       this.#reads.uncached(new Swarm('', infoHash, family, this.prefix), 'all')

@@ -1,5 +1,6 @@
-// Applies the limit on the peers of one public address (../address-limit.ts) to the announcements of this gateway. When an address has used up
-// its places in a swarm, each new peer displaces its oldest one.
+// Applies the limit on the peers of one public address (../address-limit.ts) to the announcements
+// of this gateway. When an address has used up its places in a swarm, each new peer displaces its
+// oldest one.
 
 import { type Endpoint, holderOf, isLocal } from '@halley/mainline'
 import { LruMap } from '@halley/model'

@@ -1,5 +1,6 @@
-// Writes one batch of announcements (writes.ts) to the Halley object that holds their swarm. The put creates the object if there is none. If the
-// object is full and has split into branches (swarm.ts), the announcements are queued again for those.
+// Writes one batch of announcements (writes.ts) to the Halley object that holds their swarm. The
+// put creates the object if there is none. If the object is full and has split into branches
+// (swarm.ts), the announcements are queued again for those.
 
 import type { HalleyNode } from 'halley'
 import { whileBusy } from '../busy.ts'
@@ -32,7 +33,10 @@ export class ObjectPuts {
     this.#parts = parts
   }
 
-  /** Resolves the batch's `done` once its announcements are durable. @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE */
+  /**
+   * Resolves the batch's `done` once its announcements are durable.
+   * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
+   */
   async put(object: SwarmObject, batch: Batch): Promise<void> {
     const writes = [...batch.peers.values()]
     try {
@@ -41,8 +45,9 @@ export class ObjectPuts {
       const isFromDht = writes.some(({ retryUntil }) => retryUntil !== undefined)
       object.swarm.isPublic ||= isFromDht
       batch.done.resolve()
-      // A tracker's client needs a get after its put, but a busy node prefers puts. So the next put waits for the gets that are being retried.
-      // Otherwise the gateway would store all clients, and answer none.
+      // A tracker's client needs a get after its put, but a busy node prefers puts. So the next put
+      // waits for the gets that are being retried. Otherwise the gateway would store all clients,
+      // and answer none.
       if (!isFromDht) await this.#parts.reads.settleRetries()
     } catch (error) {
       const addsPeers = writes.some(({ record }) => record !== undefined)
@@ -76,7 +81,10 @@ export class ObjectPuts {
     }
   }
 
-  /** Whether a recent get has found no object. That is usual for a new swarm, because a client of the DHT looks a swarm up before it announces itself. */
+  /**
+   * Whether a recent get has found no object. That is usual for a new swarm, because a client of
+   * the DHT looks a swarm up before it announces itself.
+   */
   #isKnownAbsent({ view, viewedAt, swarm }: SwarmObject): boolean {
     if (this.#parts.isOperatorsCode) return false
     return view === NOTHING && swarm.cached === 0 && this.#parts.now() - viewedAt < VIEW_STALE_MS
@@ -88,7 +96,10 @@ export class ObjectPuts {
     return object.branches.length > 0
   }
 
-  /** Queues the new peers for the branches of the full object. Departures go to the object itself again, because it still holds those peers. */
+  /**
+   * Queues the new peers for the branches of the full object. Departures go to the object itself
+   * again, because it still holds those peers.
+   */
   #moveToBranches(full: SwarmObject, batch: Batch): void {
     const moved = [...batch.peers].map(async ([name, write]) => {
       const to =
@@ -99,7 +110,10 @@ export class ObjectPuts {
   }
 }
 
-/** The batch as the object's onUpdate takes it (swarm.aso.js): the records of present peers, the names of those that left, and the completed downloads. */
+/**
+ * The batch as the object's onUpdate takes it (swarm.aso.js): the records of present peers, the
+ * names of those that left, and the completed downloads.
+ */
 function newsOf({ peers }: Batch): { peers: Uint8Array; gone: Uint8Array; completed: number } {
   const present: Uint8Array[] = []
   const gone: Uint8Array[] = []

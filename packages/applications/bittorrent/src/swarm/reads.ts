@@ -1,7 +1,9 @@
-// Refreshes the cache of swarms (keeper.ts) by reading the Halley objects that hold their peers. A view is the cached answer of one object.
-// Each object is read by one get at a time, however many clients wait for it, and a burst of gets waits in a queue of limited length. A get is charged to
+// Refreshes the cache of swarms (keeper.ts) by reading the Halley objects that hold their peers. A
+// view is the cached answer of one object. Each object is read by one get at a time, however many
+// clients wait for it, and a burst of gets waits in a queue of limited length. A get is charged to
 // the address `ip` of the client that causes it, so that one address cannot use them all.
-// A swarm begins as one object, its root. A full object names branches, which take later peers and may split in turn (swarm.ts).
+// A swarm begins as one object, its root. A full object names branches, which take later peers and
+// may split in turn (swarm.ts).
 
 import { holderOf } from '@halley/mainline'
 import { Shares } from '@halley/membership'
@@ -59,7 +61,9 @@ export class ObjectReads {
     return object.reading
   }
 
-  /** Reads the root object of a swarm, and some of the others: those that were read least recently. */
+  /**
+   * Reads the root object of a swarm, and some of the others: those that were read least recently.
+   */
   refresh(swarm: Swarm, ip?: string): Promise<void> {
     swarm.refreshing ??= this.#refresh(swarm, ip).finally(() => {
       swarm.refreshing = undefined
@@ -67,7 +71,10 @@ export class ObjectReads {
     return swarm.refreshing
   }
 
-  /** Like `refresh`, but not satisfied with a read that began before the swarm's last newcomer was stored. */
+  /**
+   * Like `refresh`, but not satisfied with a read that began before the swarm's last newcomer was
+   * stored.
+   */
   catchUp(swarm: Swarm, ip: string): Promise<void> {
     if (!swarm.hasNewcomer) return swarm.catchingUp ?? this.refresh(swarm, ip)
     swarm.hasNewcomer = false
@@ -80,7 +87,10 @@ export class ObjectReads {
     return done
   }
 
-  /** Reads the objects of a swarm whose views are too old: older than `rootMs` for the root, and than `othersMs` for its branches. */
+  /**
+   * Reads the objects of a swarm whose views are too old: older than `rootMs` for the root, and
+   * than `othersMs` for its branches.
+   */
   async refreshAll(swarm: Swarm, rootMs: number, othersMs: number, ip?: string): Promise<void> {
     const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#parts.now() - viewedAt > ms
     if (isOld(swarm.root, rootMs)) await this.read(swarm.root, ip)
@@ -96,7 +106,8 @@ export class ObjectReads {
 
   async #refresh(swarm: Swarm, ip?: string): Promise<void> {
     await this.read(swarm.root, ip)
-    // A gateway that sees a split swarm for the first time reads it level by level, until it has enough peers.
+    // A gateway that sees a split swarm for the first time reads it level by level, until it has
+    // enough peers.
     for (let level = 0; level < swarm.levels; level++) {
       const others = [...swarm.objects()].filter((object) => object !== swarm.root)
       const oldest = others.sort((a, b) => a.askedAt - b.askedAt).slice(0, VIEW_OBJECTS)
@@ -124,7 +135,8 @@ export class ObjectReads {
   }
 
   async #readOwnCopy(object: SwarmObject): Promise<void> {
-    // Such a get has no payload, which some objects need. The caller reports the outage in any case.
+    // Such a get has no payload, which some objects need. The caller reports the outage in any
+    // case.
     const read = await ownCopy(this.#parts.node, object.key).catch(() => undefined)
     if (read !== undefined)
       this.#parts.update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
@@ -137,8 +149,8 @@ export class ObjectReads {
   }
 
   /**
-   * The views of all objects of a swarm that is not in the cache. An object that refuses has no peers: anybody
-   * may have put it there. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   * The views of all objects of a swarm that is not in the cache. An object that refuses has no
+   * peers: anybody may have put it there. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   async uncached(swarm: Swarm, peers: 'some' | 'all'): Promise<View[]> {
     const views: View[] = []
@@ -156,7 +168,10 @@ export class ObjectReads {
     return views
   }
 
-  /** Asks an object, and caches nothing. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
+  /**
+   * Asks an object, and caches nothing.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED
+   */
   async view(object: SwarmObject, payload: Value, ip?: string): Promise<View> {
     const holders = ip === undefined ? [] : [holderOf(ip)]
     const release = this.#inFlight.tryTake(holders)

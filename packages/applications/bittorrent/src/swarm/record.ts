@@ -1,8 +1,9 @@
-// Encodes the records of peers that are put into a swarm's object, and parses that object's answers. swarm.aso.js describes the bytes of a
-// record.
+// Encodes the records of peers that are put into a swarm's object, and parses that object's
+// answers. swarm.aso.js describes the bytes of a record.
 //
-// A seed is a peer with the complete download, and a leecher is one without. Coordinates are Vivaldi network coordinates: a point plus a
-// height for the access link, whose distances predict round-trip times. They let the object return nearby peers.
+// A seed is a peer with the complete download, and a leecher is one without. Coordinates are
+// Vivaldi network coordinates: a point plus a height for the access link, whose distances predict
+// round-trip times. They let the object return nearby peers.
 
 import { COMPACT_BYTES, compactOf, type Endpoint, type Family, readCompact } from '@halley/mainline'
 import { type Coordinate, isPlainObject, type Value } from '@halley/model'
@@ -56,10 +57,12 @@ export function knownPeer({ ip, port }: Endpoint, seed: boolean): KnownPeer {
  *
  *   address and port (6 or 18 bytes) │ time (2) │ kind (1) │ height (1) │ coordinates (3 × 2)
  *
- * Coordinates: peers have none of their own, so the record has those of the node. The height differs: it is the part of the round-trip time
- * to the peer that the height of the node does not explain.
+ * Coordinates: peers have none of their own, so the record has those of the node. The height
+ * differs: it is the part of the round-trip time to the peer that the height of the node does not
+ * explain.
  *
- * Time: the record is dated one unit back, because a stored object may refuse times ahead of its node's clock.
+ * Time: the record is dated one unit back, because a stored object may refuse times ahead of its
+ * node's clock.
  * @param place coordinates of the node, if it knows them
  * @param rttMs round-trip time from the node to the peer, if it was measured
  */
@@ -87,8 +90,8 @@ export function recordOf(
  *   completed     it has completed its download; the object counts that once
  *   seedUnknown   it did not say whether it is a seed; the object keeps what it knew before
  *
- * The code of a stored object may read any mark as HAS_COORDINATES. So a record without coordinates gets the
- * distance that objects assume for such peers.
+ * The code of a stored object may read any mark as HAS_COORDINATES. So a record without coordinates
+ * gets the distance that objects assume for such peers.
  */
 export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
   const kind = record.length - KIND
@@ -96,7 +99,10 @@ export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
   record[kind]! |= HAS_COORDINATES | MARKS[as]
 }
 
-/** A record that does not say whether its peer is a seed takes that from the record that it replaces. */
+/**
+ * A record that does not say whether its peer is a seed takes that from the record that it
+ * replaces.
+ */
 export function inheritSeed(record: Uint8Array, replaced: Uint8Array): void {
   const kind = record.length - KIND
   const flags = SEED | MARKS.seedUnknown
@@ -104,7 +110,10 @@ export function inheritSeed(record: Uint8Array, replaced: Uint8Array): void {
     record[kind] = (record[kind]! & ~flags) | (replaced[kind]! & flags)
 }
 
-/** Parses an object's answer. Returns undefined if it is malformed: an object with third-party code may answer anything. */
+/**
+ * Parses an object's answer. Returns undefined if it is malformed: an object with third-party code
+ * may answer anything.
+ */
 export function readView(value: Value | undefined, family: Family): View | undefined {
   if (!isPlainObject(value)) return undefined
   const {
@@ -151,7 +160,8 @@ function peersOf(bytes: Uint8Array, family: Family, seed: boolean): KnownPeer[] 
   const width = COMPACT_BYTES[family]
   const peers: KnownPeer[] = []
   for (let at = 0; at < bytes.length; at += width) {
-    // `Buffer.from` would take the copy from Node's pool, and each remembered peer could keep 8 KB of that alive.
+    // `Buffer.from` would take the copy from Node's pool, and each remembered peer could keep 8 KB
+    // of that alive.
     const compact = Buffer.alloc(width, bytes.subarray(at, at + width))
     peers.push({
       ...readCompact(bytes, at, family),

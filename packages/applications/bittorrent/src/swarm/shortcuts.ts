@@ -1,11 +1,13 @@
-// Lets a gateway see in its node's own copy whether the object of a swarm has changed, which saves a get.
-// Whether the copy can tell depends on the node's role and on the size of its network.
+// Lets a gateway see in its node's own copy whether the object of a swarm has changed, which saves
+// a get. Whether the copy can tell depends on the node's role and on the size of its network.
 import { steadyMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import type { CopyChecksums } from 'halley/copy-checksums'
 import { VIEW_MS } from './limits.ts'
 
-/** Changes with the object. Null if the object does not exist, and undefined if only a get can tell. */
+/**
+ * Changes with the object. Null if the object does not exist, and undefined if only a get can tell.
+ */
 export type ChecksumOf = (key: string) => number | null | undefined
 
 export function checksumsOf(node: HalleyNode & Partial<CopyChecksums>): ChecksumOf {

@@ -1,8 +1,10 @@
-// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's objects last returned, and what was
-// announced here since. The gateway answers clients from it. There is one for IPv4 and one for IPv6.
+// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's
+// objects last returned, and what was announced here since. The gateway answers clients from it.
+// There is one for IPv4 and one for IPv6.
 //
-// Splitting. A swarm begins as one object. An object that is full keeps its peers, and names a number of branches: objects that take the
-// peers that come later. A hash of the peer's address and the level decides which branch takes the peer. Branches can split again:
+// Splitting. A swarm begins as one object. An object that is full keeps its peers, and names a
+// number of branches: objects that take the peers that come later. A hash of the peer's address and
+// the level decides which branch takes the peer. Branches can split again:
 //
 //   bittorrent/4/<info-hash>  ─►  …/0 … …/15  ─►  …/7/0 … …/7/15
 //          level 0                  level 1             level 2
@@ -43,11 +45,16 @@ export class Swarm {
   readonly family: Family
   readonly root: SwarmObject
   usedAt = 0
-  /** Whether a peer was announced through the DHT. Indexers collect samples, so these must not show other swarms. */
+  /**
+   * Whether a peer was announced through the DHT. Indexers collect samples, so these must not show
+   * other swarms.
+   */
   isPublic = false
   /** The part of `cached` that cache.ts has added to its total of cached peers. */
   counted = 0
-  /** It is cached only because a tracker has looked for peers for a client of the other IP version. */
+  /**
+   * It is cached only because a tracker has looked for peers for a client of the other IP version.
+   */
   isIncidental = false
   refreshing: Promise<void> | undefined
   /** Whether the objects have to be asked if they offer a peer that has joined here. */
@@ -76,7 +83,10 @@ export class Swarm {
     return this.#seeds.length + this.#leechers.length + this.#recent.size
   }
 
-  /** Number of peers in the objects when they were read, corrected by those that have joined or left here since. */
+  /**
+   * Number of peers in the objects when they were read, corrected by those that have joined or left
+   * here since.
+   */
   get size(): number {
     let size = this.counts.seeds + this.counts.leechers
     if (this.#recent.size === 0) return size
@@ -93,7 +103,10 @@ export class Swarm {
     return levels
   }
 
-  /** The objects that may hold the peer, from the root down. The last one takes its announcements now. */
+  /**
+   * The objects that may hold the peer, from the root down. The last one takes its announcements
+   * now.
+   */
   objectsOf({ name }: Pick<KnownPeer, 'name'>): SwarmObject[] {
     const path = [this.root]
     for (let object = this.root; object.branches.length > 0;) {
@@ -125,20 +138,28 @@ export class Swarm {
     this.counts = sumCounts(views.map(({ counts }) => counts))
   }
 
-  /** Records that a peer joined or left, so that answers show it before the objects are read again. */
+  /**
+   * Records that a peer joined or left, so that answers show it before the objects are read again.
+   */
   announced(peer: KnownPeer, gone: boolean, at: number): void {
     if (this.#recent.size < OFFERED_PEERS || this.#recent.has(peer.name))
       this.#recent.set(peer.name, { peer, gone, at })
   }
 
-  /** Records that a peer joined, without offering it. Clients of a large swarm can do without it until the next refresh. */
+  /**
+   * Records that a peer joined, without offering it. Clients of a large swarm can do without it
+   * until the next refresh.
+   */
   proposed(peer: KnownPeer): void {
     this.#recent.delete(peer.name)
     const cached = peer.seed ? this.#seeds : this.#leechers
     this.hasNewcomer ||= this.cached < VIEW_PEERS && !cached.some(({ name }) => name === peer.name)
   }
 
-  /** Chooses peers for a client. Three quarters are the nearest ones. The others were announced here recently, or are random. */
+  /**
+   * Chooses peers for a client. Three quarters are the nearest ones. The others were announced here
+   * recently, or are random.
+   */
   pick(requester: Endpoint, { max, seedsFirst, isSample }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
     const scope = scopeOf(requester.ip)
@@ -148,7 +169,8 @@ export class Swarm {
     const take = (peer: KnownPeer, upTo: number) => {
       if (picked.length < upTo && isUseful(peer) && !this.#recent.has(peer.name)) picked.push(peer)
     }
-    // The last quarter of the list comes first, from a random place on, because the object drew it from all its peers. The rest are neighbours.
+    // The last quarter of the list comes first, from a random place on, because the object drew it
+    // from all its peers. The rest are neighbours.
     const takeRandom = (peers: readonly KnownPeer[], from: number) => {
       const left = peers.length - from
       const drawn = Math.min(left, Math.ceil(peers.length / 4))
@@ -205,7 +227,10 @@ export function sumCounts(all: readonly SwarmCounts[]): SwarmCounts {
   return sum
 }
 
-/** Merges lists that are ordered by distance: the first of each list, then the second of each, and so on, which is nearly in order, too. */
+/**
+ * Merges lists that are ordered by distance: the first of each list, then the second of each, and
+ * so on, which is nearly in order, too.
+ */
 export function interleave(lists: readonly (readonly KnownPeer[])[]): readonly KnownPeer[] {
   if (lists.length === 1) return lists[0] as readonly KnownPeer[]
   const all = new Map<string, KnownPeer>()

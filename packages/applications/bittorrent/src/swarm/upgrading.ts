@@ -1,5 +1,6 @@
-// Gives deployed code to the objects of existing swarms. Each gets it with its next request, so nobody has to list the swarms.
-// Without a secret only a swarm's creator may deploy to it, so the swarm keeps its code until that gateway serves it.
+// Gives deployed code to the objects of existing swarms. Each gets it with its next request, so
+// nobody has to list the swarms. Without a secret only a swarm's creator may deploy to it, so the
+// swarm keeps its code until that gateway serves it.
 import { hash } from 'node:crypto'
 import type { HalleyNode } from 'halley'
 import { hasCode } from '../errors.ts'

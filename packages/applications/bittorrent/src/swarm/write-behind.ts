@@ -1,8 +1,10 @@
-// Spares a busy gateway most puts to the objects of the DHT's swarms. A put for each announcement would limit a network to some hundreds a second.
+// Spares a busy gateway most puts to the objects of the DHT's swarms. A put for each announcement
+// would limit a network to some hundreds a second.
 //
-// Beyond CALM_RATE, announcements go into a table of the ledger, where all gateways offer them. Their puts
-// are deferred (writes.ts), so that each swarm gets its announcements with one put. If the queue is full, a peer just stays in the table until it
-// expires. If the table is full too, new peers beyond CALM_RATE are refused.
+// Beyond CALM_RATE, announcements go into a table of the ledger, where all gateways offer them.
+// Their puts are deferred (writes.ts), so that each swarm gets its announcements with one put. If
+// the queue is full, a peer just stays in the table until it expires. If the table is full too, new
+// peers beyond CALM_RATE are refused.
 
 import { type Endpoint, type Family, showEndpoint } from '@halley/mainline'
 import { TokenBucket } from '@halley/model'
@@ -36,14 +38,20 @@ const FULL = new BittorrentError('SWARM_BUSY', 'the table of the DHT’s peers i
 export class WriteBehind implements Swarms {
   readonly #parts: WriteBehindParts
   readonly #budget = new TokenBucket(CALM_RATE)
-  /** Whether the keeper's queue is due to load or to an outage. It also holds the retries of puts that were merely slow. */
+  /**
+   * Whether the keeper's queue is due to load or to an outage. It also holds the retries of puts
+   * that were merely slow.
+   */
   #isDeferring = false
 
   constructor(parts: WriteBehindParts) {
     this.#parts = parts
   }
 
-  /** A deferred announcement resolves at once, and is durable within seconds. @throws BittorrentError as the keeper does */
+  /**
+   * A deferred announcement resolves at once, and is durable within seconds.
+   * @throws BittorrentError as the keeper does
+   */
   async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     const { keeper, table, now } = this.#parts
     this.#isDeferring &&= keeper.hasDeferred
@@ -52,7 +60,8 @@ export class WriteBehind implements Swarms {
     if (!putsAtOnce) return this.#defer(infoHash, peer, what)
     const put = keeper.announce(infoHash, peer, what)
     try {
-      // Other gateways learn of a deferred peer seconds later. So a calm gateway waits even for a slow put: its answer means that all find the peer.
+      // Other gateways learn of a deferred peer seconds later. So a calm gateway waits even for a
+      // slow put: its answer means that all find the peer.
       await within(OVERLOADED_WAIT_MS, Promise.allSettled([put])).catch(() => {
         if (this.#isDeferring) throw OVERLOADED
       })
@@ -70,7 +79,8 @@ export class WriteBehind implements Swarms {
     this.#isDeferring = true
     table.announceBehind(infoHash, peer, what)
     if (!keeper.canDefer(infoHash, peer)) return
-    // The packet's buffer must not stay in memory. After a failure or a stop, the peer stays in the ledger until it expires.
+    // The packet's buffer must not stay in memory. After a failure or a stop, the peer stays in the
+    // ledger until it expires.
     const hash = Uint8Array.from(infoHash)
     const onPut = (error?: unknown) =>
       error === undefined ? table.expireBehind(hash, peer, DEFERRED.overlapMs) : onFailure(error)
@@ -110,7 +120,10 @@ export class WriteBehind implements Swarms {
   }
 }
 
-/** Latest first. A deferred peer replaces its stored record only if it has become a seed, because many clients do not say that they still are one. */
+/**
+ * Latest first. A deferred peer replaces its stored record only if it has become a seed, because
+ * many clients do not say that they still are one.
+ */
 function union(
   deferred: readonly SwarmPeer[],
   stored: readonly SwarmPeer[],

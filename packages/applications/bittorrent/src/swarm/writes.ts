@@ -1,12 +1,14 @@
-// The one queue of the announcements that wait for their swarm's object. Each object's announcements are collected into batches, and each batch
-// is written with one put. A popular swarm therefore costs at most ten puts per second, however many peers announce themselves.
+// The one queue of the announcements that wait for their swarm's object. Each object's
+// announcements are collected into batches, and each batch is written with one put. A popular swarm
+// therefore costs at most ten puts per second, however many peers announce themselves.
 //
 //   add ─► batch ─(100 ms after the last put, or 250 announcements)─► ready ─(at most 16 at once)─► put ─► the announcements resolve
 //            ▲ │                                                                                     │
 //   its turn │ ▼ no client waits for the object                                                      │
 //          deferred ◄─────────────────────── the DHT's announcements, in an outage ──────────────────┘
 //
-// Deferred objects take turns at CALM_RATE. An announcement that a client waits for ends its object's deferral.
+// Deferred objects take turns at CALM_RATE. An announcement that a client waits for ends its
+// object's deferral.
 
 import { BittorrentError, isOutage } from '../errors.ts'
 import { Backlog, FRESH_MS, type Load, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
@@ -26,9 +28,15 @@ export interface Write {
   /** Undefined if the peer has gone. */
   readonly record: Uint8Array | undefined
   readonly hasCompleted?: boolean
-  /** Until when it is repeated in an outage. Set for the DHT, which cannot ask a client to come back soon. */
+  /**
+   * Until when it is repeated in an outage. Set for the DHT, which cannot ask a client to come back
+   * soon.
+   */
   readonly retryUntil?: number | undefined
-  /** Defers the write, and is called after each put of it. A peer's later write replaces this too, so repeated announcements take no memory. */
+  /**
+   * Defers the write, and is called after each put of it. A peer's later write replaces this too,
+   * so repeated announcements take no memory.
+   */
   readonly onPut?: ((error?: unknown) => void) | undefined
 }
 
@@ -51,7 +59,10 @@ export class Outbox {
   lastPutAt = Number.NEGATIVE_INFINITY
 }
 
-/** `To` is one object of a swarm. Its `level` is 0 for the first object, and one more for each split into branches (swarm.ts). */
+/**
+ * `To` is one object of a swarm. Its `level` is 0 for the first object, and one more for each split
+ * into branches (swarm.ts).
+ */
 export class Writes<To extends { readonly outbox: Outbox; readonly level: number }> {
   readonly #put: (to: To, batch: Batch) => Promise<unknown>
   readonly #now: () => number
@@ -67,7 +78,10 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   /** The callers of `settle` that wait. */
   readonly #settling: (() => void)[] = []
 
-  /** @param put writes a batch or moves its announcements to other batches, and resolves its `done`. If it rejects, so does `done`. */
+  /**
+   * @param put writes a batch or moves its announcements to other batches, and resolves its `done`.
+   *   If it rejects, so does `done`.
+   */
   constructor(
     put: (to: To, batch: Batch) => Promise<unknown>,
     now: () => number,
@@ -83,13 +97,19 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     return this.#deferred.size > 0
   }
 
-  /** Whether another announcement for this object may be deferred. @param to undefined for a swarm that is not cached */
+  /**
+   * Whether another announcement for this object may be deferred.
+   * @param to undefined for a swarm that is not cached
+   */
   canDefer(to: To | undefined): boolean {
     const isWaiting = to !== undefined && this.#deferred.has(to)
     return this.#pending < DEFERRED.peers && (this.#deferred.size < DEFERRED.swarms || isWaiting)
   }
 
-  /** Resolves when the write is durable. A deferred one that is dropped never settles. @throws BittorrentError SWARM_BUSY */
+  /**
+   * Resolves when the write is durable. A deferred one that is dropped never settles.
+   * @throws BittorrentError SWARM_BUSY
+   */
   add(to: To, name: string, write: Write, isDeferred = write.onPut !== undefined): Promise<void> {
     const { batches } = to.outbox
     const last = batches.at(-1)
@@ -121,14 +141,19 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     }
   }
 
-  /** Drops what is deferred, and resolves when no announcement is pending. Nothing is repeated afterwards. */
+  /**
+   * Drops what is deferred, and resolves when no announcement is pending. Nothing is repeated
+   * afterwards.
+   */
   async settle(): Promise<void> {
     this.#isStopped = true
     this.dropDeferred(() => true)
     if (this.#pending > 0) await new Promise<void>((resolve) => this.#settling.push(resolve))
   }
 
-  /** The batches of an object keep their order, so a new one behind a late one would be late too. */
+  /**
+   * The batches of an object keep their order, so a new one behind a late one would be late too.
+   */
   #isLate(batch: Batch | undefined): boolean {
     return batch?.awaitedSince !== undefined && this.#load.now() - batch.awaitedSince > 2 * FRESH_MS
   }
@@ -202,7 +227,10 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   }
 }
 
-/** Whether a put has failed because of the network or a lack of CPU. An object that is over its budget gets no retries, which would keep it so. */
+/**
+ * Whether a put has failed because of the network or a lack of CPU. An object that is over its
+ * budget gets no retries, which would keep it so.
+ */
 function isTransient(error: unknown): boolean {
   if (!isOutage(error)) return false
   return (
@@ -219,7 +247,8 @@ function newBatch(): Batch {
   const ended = (error?: unknown) => {
     for (const { onPut } of batch.peers.values()) onPut?.(error)
   }
-  // This also keeps a failure that no client waits for from ending the process as an unhandled rejection.
+  // This also keeps a failure that no client waits for from ending the process as an unhandled
+  // rejection.
   batch.done.promise.then(ended, ended)
   return batch
 }

@@ -1,11 +1,15 @@
-// The round-trip times between gateways and peers, as a table of the ledger (../ledger/ledger.ts). So they outlast a restart, and a gateway can
-// estimate its distance to a peer that has announced itself elsewhere.
+// The round-trip times between gateways and peers, as a table of the ledger (../ledger/ledger.ts).
+// So they outlast a restart, and a gateway can estimate its distance to a peer that has announced
+// itself elsewhere.
 import type { Ledger } from '../ledger/ledger.ts'
 import { copy } from '../ledger/rows.ts'
 import { Table } from '../ledger/table.ts'
 import { PEER } from './peers.ts'
 
-/** Offsets in a record. Its key is the kind and address of a peer, and the gateway that has measured. */
+/**
+ * Offsets in a record. Its key is the kind and address of a peer, and the gateway that has
+ * measured.
+ */
 const TIME = { gateway: 19, at: 23, ms: 29, expiry: 33 } as const
 
 export class PeerTimes extends Table {
@@ -26,7 +30,10 @@ export class PeerTimes extends Table {
     this.#ledger.write(this)
   }
 
-  /** The time from this gateway to the peer in a row of `peers`: as measured here, or else by way of the peer's gateway. */
+  /**
+   * The time from this gateway to the peer in a row of `peers`: as measured here, or else by way of
+   * the peer's gateway.
+   */
   of(peers: Buffer, row: number): number | undefined {
     if (this.size === 0) return undefined
     const direct = this.#find(peers, row, this.#ledger.gateway)

@@ -1,25 +1,29 @@
-// The peers of swarms, in memory. Two tables of the ledger (../ledger/ledger.ts), which replicates them between gateways, hold
-// the peers and the counts of completed downloads. Both keep a local index up to date, which finds the peers and counts of a swarm.
+// The peers of swarms, in memory. Two tables of the ledger (../ledger/ledger.ts), which replicates
+// them between gateways, hold the peers and the counts of completed downloads. Both keep a local
+// index up to date, which finds the peers and counts of a swarm.
 //
-// All three are hash tables in one buffer each (../ledger/rows.ts). A row is named by its byte offset, and 0 is no row. A word has 4 bytes,
-// so `row >> 2` is the index of a row's first word.
+// All three are hash tables in one buffer each (../ledger/rows.ts). A row is named by its byte
+// offset, and 0 is no row. A word has 4 bytes, so `row >> 2` is the index of a row's first word.
 //
-// A row of `Peers`, with the offsets in bytes. Only the key and the value are replicated. `ours` says whether this gateway's log keeps the row:
+// A row of `Peers`, with the offsets in bytes. Only the key and the value are replicated. `ours`
+// says whether this gateway's log keeps the row:
 //
 //   0           20     21        39   45      46        66        70       74     76         80
 //   │ info-hash │ kind │ address │ at │ flags │ peer id │ gateway │ expiry │ ours │ PREVIOUS │ NEXT │
 //   └─────────── key ────────────┴──────────────── value ──────────────────┴──────── local ─────────┘
 //
-// A row of `SwarmIndex`, with the offsets in words. It has ten lists: the leechers and the seeds of each kind of peer, and the spares.
+// A row of `SwarmIndex`, with the offsets in words. It has ten lists: the leechers and the seeds of
+// each kind of peer, and the spares.
 //
 //   0           5      9      13         17               21               25      26         27       28
 //   │ info-hash │ IPv4 │ IPv6 │ browsers │ spares of IPv4 │ spares of IPv6 │ SEEDS │ LEECHERS │ PUBLIC │ COMPLETED │
 //               └ leechers: head, length · seeds: head, length
 //
-// A list has one peer of each address or IPv6 /64: the one that announced itself last. The others are in the lists of spares, which come
-// last in an answer (../address-limit.ts).
+// A list has one peer of each address or IPv6 /64: the one that announced itself last. The others
+// are in the lists of spares, which come last in an answer (../address-limit.ts).
 //
-// A list is circular and doubly linked, through PREVIOUS and NEXT in the rows of its peers. Its head is the peer to offer next:
+// A list is circular and doubly linked, through PREVIOUS and NEXT in the rows of its peers. Its
+// head is the peer to offer next:
 //
 //   head ──▶ A ⇄ B ⇄ C ⇄ (A)       after `take` has offered two peers:       head ──▶ C ⇄ A ⇄ B ⇄ (C)
 import type { Family } from '@halley/mainline'
@@ -37,8 +41,9 @@ export const SPARE = 3
 export const LIST_KINDS = 5
 
 /**
- * Offsets in the record of a peer, after its info-hash. `address` is in compact form; for a browser it is a hash of its peer id. `at` is the
- * time of the announcement in milliseconds, and `gateway` the one that took it.
+ * Offsets in the record of a peer, after its info-hash. `address` is in compact form; for a browser
+ * it is a hash of its peer id. `at` is the time of the announcement in milliseconds, and `gateway`
+ * the one that took it.
  */
 export const PEER = {
   kind: 20,
@@ -50,12 +55,15 @@ export const PEER = {
   expiry: 70
 } as const
 /**
- * GONE is a tombstone: without it, the announcement in another gateway's log would bring a departed peer back. PUBLIC means that the peer
- * was announced through the DHT.
+ * GONE is a tombstone: without it, the announcement in another gateway's log would bring a departed
+ * peer back. PUBLIC means that the peer was announced through the DHT.
  */
 export const FLAGS = { SEED: 1, GONE: 2, COMPLETED: 4, PUBLIC: 8, HAS_ID: 16 } as const
 
-/** Offsets in the record that says with which user's key a peer has announced itself. Its table has the same keys as that of the peers. */
+/**
+ * Offsets in the record that says with which user's key a peer has announced itself. Its table has
+ * the same keys as that of the peers.
+ */
 export const PEER_KEY = { at: PEER.at, key: PEER.at + 6, expiry: PEER.at + 6 + KEY_BYTES } as const
 export const PEER_KEYS = { keyBytes: PEER.at, recordBytes: PEER_KEY.expiry + 4 }
 
@@ -64,14 +72,18 @@ const PEERS = { keyBytes: PEER.at, recordBytes: PEER.expiry + 4, localWords: 2 }
 const PREVIOUS = localWordOf(PEERS)
 const NEXT = PREVIOUS + 1
 
-// The words in a swarm's row. The last four are counts: of seeds, leechers, peers with the flag PUBLIC, and completed downloads.
+// The words in a swarm's row. The last four are counts: of seeds, leechers, peers with the flag
+// PUBLIC, and completed downloads.
 const LISTS = 5
 const SEEDS = LISTS + 4 * LIST_KINDS
 const LEECHERS = SEEDS + 1
 const PUBLIC = SEEDS + 2
 const COMPLETED = SEEDS + 3
 
-/** Offsets in a row that finds the peer of an address in a list. Its key is the list and the address. */
+/**
+ * Offsets in a row that finds the peer of an address in a list. Its key is the list and the
+ * address.
+ */
 const PLACE = { address: 4, peer: 12 } as const
 
 type Downloads = Pick<Sessions, 'hasExcess' | 'excessOf'>
@@ -163,7 +175,10 @@ export class SwarmIndex extends Rows {
     return (swarm >> 2) + LISTS + 4 * kind + (isSeed ? 2 : 0)
   }
 
-  /** The row of the swarm whose info-hash is at this offset of `source`. It is added if there is none. */
+  /**
+   * The row of the swarm whose info-hash is at this offset of `source`. It is added if there is
+   * none.
+   */
   open(source: Uint8Array, at: number): number {
     return this.find(source, at) || this.add(source, at)
   }
@@ -200,7 +215,8 @@ export class Peers extends Table {
   }
 
   /**
-   * Appends up to `count` peers of a list to `rows`, and moves the head past them, so that all peers are offered equally often.
+   * Appends up to `count` peers of a list to `rows`, and moves the head past them, so that all
+   * peers are offered equally often.
    * @param list as `listOf` returns it
    * @param except the row of the peer that asks
    */
@@ -224,7 +240,10 @@ export class Peers extends Table {
     lists[list] = this.words[(lists[list]! >> 2) + NEXT]!
   }
 
-  /** The table calls this with 1 after it has written a row, and with -1 before it replaces or removes one. It links or unlinks the peer. */
+  /**
+   * The table calls this with 1 after it has written a row, and with -1 before it replaces or
+   * removes one. It links or unlinks the peer.
+   */
   protected override tally(row: number, sign: 1 | -1): void {
     const { bytes } = this
     const flags = bytes[row + PEER.flags]!
@@ -286,8 +305,9 @@ export class Peers extends Table {
 }
 
 /**
- * Offsets in a record of `Completions`, after its info-hash. The record says how many downloads of a swarm one gateway has counted.
- * `changes` is its version: `count` can fall when a download was counted twice, but `changes` only grows, so the latest record wins.
+ * Offsets in a record of `Completions`, after its info-hash. The record says how many downloads of
+ * a swarm one gateway has counted. `changes` is its version: `count` can fall when a download was
+ * counted twice, but `changes` only grows, so the latest record wins.
  */
 export const COMPLETION = { gateway: 20, changes: 24, count: 28, expiry: 32 } as const
 /** How long the count outlives the swarm's last peer. */

@@ -1,17 +1,24 @@
-// Counts for how long each user of a private tracker seeds each torrent, and how often they complete it. The two counts are the totals of a
-// session (sessions.ts) that is named by the user's key and the torrent. So two clients that seed at the same time, or one with two
-// addresses, earn each second once. The session's first total is the second up to which time was credited, and its other total counts downloads.
+// Counts for how long each user of a private tracker seeds each torrent, and how often they
+// complete it. The two counts are the totals of a session (sessions.ts) that is named by the user's
+// key and the torrent. So two clients that seed at the same time, or one with two addresses, earn
+// each second once. The session's first total is the second up to which time was credited, and its
+// other total counts downloads.
 //
-// A session is a step of two totals, `from` one report `to` the next. `raise` credits that increase to the user, whereas `write` only stores a session.
-// The same table also stores each client's last report as a session. There the first total is the report's time in milliseconds, and `at`
-// holds the flags SEEDS and HAS_COMPLETED.
+// A session is a step of two totals, `from` one report `to` the next. `raise` credits that increase
+// to the user, whereas `write` only stores a session. The same table also stores each client's last
+// report as a session. There the first total is the report's time in milliseconds, and `at` holds
+// the flags SEEDS and HAS_COMPLETED.
 import type { Report } from '../swarms.ts'
 import { increaseOf, isZero, NOTHING, Sessions, type Totals } from './sessions.ts'
 
 const SEEDS = 1
 const HAS_COMPLETED = 2
 
-/** Call this only within `Ledger.commit`. @param now the ledger's @returns the seconds and the completed downloads that the report adds */
+/**
+ * Call this only within `Ledger.commit`.
+ * @param now the ledger's
+ * @returns the seconds and the completed downloads that the report adds
+ */
 export function creditSeeding(sessions: Sessions, report: Report, now: number): Totals {
   const { key, infoHash, peerId, event, seed, lifetimeMs } = report
   const torrent = Buffer.from(infoHash).toString('latin1')
@@ -29,7 +36,8 @@ export function creditSeeding(sessions: Sessions, report: Report, now: number): 
     (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
   if (at !== 0 || flags !== 0)
     sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
-  // Time counts only if the peer has not expired since its last report, because an expired peer was offered to nobody.
+  // Time counts only if the peer has not expired since its last report, because an expired peer was
+  // offered to nobody.
   const hasSeeded = wasSeed && isSeed && nowMs - lastMs <= lifetimeMs
   if (!hasSeeded && !completes) return NOTHING
   const name = Sessions.nameOf(key, torrent)

@@ -1,11 +1,14 @@
-// Ensures that the amounts that a BitTorrent client reports are counted once, even if it reports them to several gateways. This is a table of
-// the ledger, which replicates it between the gateways (../ledger/ledger.ts).
+// Ensures that the amounts that a BitTorrent client reports are counted once, even if it reports
+// them to several gateways. This is a table of the ledger, which replicates it between the gateways
+// (../ledger/ledger.ts).
 //
-// A client reports running totals. Its session holds the last ones, and only the increase is credited to an account: bytes to a user's key
-// (traffic.ts), or a completed download to a swarm (swarm-table.ts).
+// A client reports running totals. Its session holds the last ones, and only the increase is
+// credited to an account: bytes to a user's key (traffic.ts), or a completed download to a swarm
+// (swarm-table.ts).
 //
-// Two gateways may credit the same increase, at the same moment or on both sides of a partition. When they read each other's logs, the one
-// with the higher gateway number takes the overlap back. Until then, the overlap is the account's excess, which readers subtract:
+// Two gateways may credit the same increase, at the same moment or on both sides of a partition.
+// When they read each other's logs, the one with the higher gateway number takes the overlap back.
+// Until then, the overlap is the account's excess, which readers subtract:
 //
 //   gateway 1 credits 100 → 300     gateway 2 credits 100 → 250     overlap: 150, which gateway 2 takes back
 import { hash } from 'node:crypto'
@@ -18,21 +21,30 @@ export type Totals = readonly [number, number]
 
 /** A step of the totals, `from` the earlier report `to` the later one. */
 export interface Session {
-  /** How often the client has restarted, and so begun its totals again. Only increases with the same number can overlap. */
+  /**
+   * How often the client has restarted, and so begun its totals again. Only increases with the same
+   * number can overlap.
+   */
   readonly start: number
   readonly from: Totals
   readonly to: Totals
-  /** The second at which the totals last began again. Some users of this table keep another number of 32 bits here. */
+  /**
+   * The second at which the totals last began again. Some users of this table keep another number
+   * of 32 bits here.
+   */
   readonly at: number
 }
 
 /**
- * Byte offsets in a record. The key is the session's name: 8 bytes of a hash of the account, and 12 of a hash of the client. A record whose
- * `to` is zero takes back the amount in its `from`.
+ * Byte offsets in a record. The key is the session's name: 8 bytes of a hash of the account, and 12
+ * of a hash of the client. A record whose `to` is zero takes back the amount in its `from`.
  */
 const SESSION = { client: 8, start: 20, to: 24, from: 40, at: 56, gateway: 60, expiry: 64 } as const
 
-/** How many of its own increases a gateway remembers, so that it can take them back: about 300 bytes each. */
+/**
+ * How many of its own increases a gateway remembers, so that it can take them back: about 300 bytes
+ * each.
+ */
 const MAX_INCREASES = 50_000
 /** A gateway that is running takes an increase back within this time. */
 const TAKE_BACK_SECONDS = 10
@@ -44,7 +56,10 @@ interface SessionsOptions {
   readonly type: number
   /** How long a session is kept after its last report. */
   readonly seconds: number
-  /** Adds to an account; the change is negative when it is taken back. It runs within `Ledger.commit`. */
+  /**
+   * Adds to an account; the change is negative when it is taken back. It runs within
+   * `Ledger.commit`.
+   */
   readonly credit: (account: string, change: Totals, subject: string) => void
   /** Whether two gateways' increases of a session can be the same. Default: true. */
   readonly canOverlap?: (a: Session, b: Session) => boolean
@@ -85,7 +100,10 @@ export class Sessions extends Table {
     return { ...sessionAt(this.bytes, row), age: this.#ageOf(this.bytes, row) }
   }
 
-  /** Writes the session without crediting anything. Like `raise`, it may be called only within `Ledger.commit`. */
+  /**
+   * Writes the session without crediting anything. Like `raise`, it may be called only within
+   * `Ledger.commit`.
+   */
   write(name: string, { start, from, to, at }: Session): void {
     const { draft } = this
     draft.write(name, 'latin1')
@@ -104,7 +122,8 @@ export class Sessions extends Table {
     this.write(name, session)
     const increase = increaseOf(session)
     if (isZero(increase)) return
-    // Consecutive increases are remembered as one range, because the other side of a partition may credit all of it too.
+    // Consecutive increases are remembered as one range, because the other side of a partition may
+    // credit all of it too.
     const before = this.#credited.get(name)
     const isJoined = before?.start === start && before.to[0] === from[0] && before.to[1] === from[1]
     this.#credited.set(name, {
@@ -147,9 +166,10 @@ export class Sessions extends Table {
   }
 
   /**
-   * Looks for an increase that was credited twice. This runs before each merge, so it also sees records that lose the merge, as one that takes back
-   * does. Only recent records change the excess: an overlap with another gateway's record in the table (`row`, 0 if there is none) raises it, and
-   * a record that takes back lowers it.
+   * Looks for an increase that was credited twice. This runs before each merge, so it also sees
+   * records that lose the merge, as one that takes back does. Only recent records change the
+   * excess: an overlap with another gateway's record in the table (`row`, 0 if there is none)
+   * raises it, and a record that takes back lowers it.
    */
   #compare(source: Buffer, at: number): void {
     const theirs = sessionAt(source, at)
@@ -179,7 +199,8 @@ export class Sessions extends Table {
     const ours = this.#credited.peek(name)
     const twice = ours === undefined ? NOTHING : this.#overlapOf(ours, theirs)
     if (ours === undefined || isZero(twice)) return
-    // The remembered increase now begins after the overlap, so that no part of it is taken back twice.
+    // The remembered increase now begins after the overlap, so that no part of it is taken back
+    // twice.
     const from = each((index) =>
       twice[index] > 0 ? Math.min(ours.to[index], theirs.to[index]) : ours.from[index]
     )

@@ -1,9 +1,11 @@
-// A store of swarms. The trackers have one, and the DHT another for its deferred announcements. A swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
+// A store of swarms. The trackers have one, and the DHT another for its deferred announcements. A
+// swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
 // leecher otherwise. This class records announcements, and picks the peers for each answer.
 //
-// Every gateway has all swarms in memory, in tables that the ledger replicates (../ledger/ledger.ts); peers.ts draws their layout. A swarm
-// or a peer is named by its row in a table, and 0 means none. To write a record, the code fills in the table's `draft`, and hands the table
-// to `Ledger.write`.
+// Every gateway has all swarms in memory, in tables that the ledger replicates
+// (../ledger/ledger.ts); peers.ts draws their layout. A swarm or a peer is named by its row in a
+// table, and 0 means none. To write a record, the code fills in the table's `draft`, and hands the
+// table to `Ledger.write`.
 import { hash } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import {
@@ -64,8 +66,9 @@ export interface ListedPeer extends Partial<Endpoint> {
 }
 
 /**
- * The types that mark each store's records in the logs, and the peers that it holds for the whole network. Those include peers that have
- * left and not yet expired, and take 116 bytes each. Most peers of the DHT are alone in their swarm, which takes 124 more.
+ * The types that mark each store's records in the logs, and the peers that it holds for the whole
+ * network. Those include peers that have left and not yet expired, and take 116 bytes each. Most
+ * peers of the DHT are alone in their swarm, which takes 124 more.
  */
 const STORES = {
   trackers: {
@@ -77,13 +80,22 @@ const STORES = {
     maxPeers: 500_000
   }
 } as const
-/** Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive the peers, so a flood could pile them up. */
+/**
+ * Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive
+ * the peers, so a flood could pile them up.
+ */
 const MAX_COMPLETION_COUNTS = 4_000_000
-/** A client repeats its report of a completed download at each of its addresses, within an interval. Each is remembered in 80 bytes. */
+/**
+ * A client repeats its report of a completed download at each of its addresses, within an interval.
+ * Each is remembered in 80 bytes.
+ */
 const DOWNLOADS = { seconds: 2 * 3_600, most: 1_000_000 }
 /** Gateways count as equally near up to this round-trip time, in milliseconds. */
 const NEAR_MS = 5
-/** If some gateway is further away, this many candidates are drawn for each peer of an answer, and the nearest are kept. */
+/**
+ * If some gateway is further away, this many candidates are drawn for each peer of an answer, and
+ * the nearest are kept.
+ */
 const CHOICE = 4
 /** Rows that a pass over a table visits before it lets other requests run. */
 const PASS_ROWS = 20_000
@@ -97,8 +109,9 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   readonly #times: PeerTimes
   readonly #completions: Completions
   /**
-   * The clients that have lately completed a download, each with a session (sessions.ts). Its `to[0]` is 1 after a completion, and 0 after a new start,
-   * which `start` counts. `raise` adds the increase to the swarm's count, only once even if two gateways see it. `write` adds nothing.
+   * The clients that have lately completed a download, each with a session (sessions.ts). Its
+   * `to[0]` is 1 after a completion, and 0 after a new start, which `start` counts. `raise` adds
+   * the increase to the swarm's count, only once even if two gateways see it. `write` adds nothing.
    */
   readonly #downloads: Sessions
 
@@ -155,7 +168,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     if (this.has(infoHash, peer)) this.announceBehind(infoHash, peer, { lifetimeMs })
   }
 
-  /** Announces a browser on its behalf, unless it has reconnected to another gateway. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /**
+   * Announces a browser on its behalf, unless it has reconnected to another gateway.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
   update(infoHash: Uint8Array, browser: Uint8Array, what: Announcement): Promise<void> {
     return this.#ledger.commitSoft(() => {
       const row = this.#find(infoHash, { browser })
@@ -259,8 +275,9 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   }
 
   /**
-   * Removes the peers of swarms that the policy refuses. If a torrent is merely absent from the allow list, other gateways may have a
-   * newer list, so each gateway removes only the peers that announced themselves to it.
+   * Removes the peers of swarms that the policy refuses. If a torrent is merely absent from the
+   * allow list, other gateways may have a newer list, so each gateway removes only the peers that
+   * announced themselves to it.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   async endRefused(
@@ -283,7 +300,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     }
   }
 
-  /** Removes the peers that last announced themselves with a key that has ended. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /**
+   * Removes the peers that last announced themselves with a key that has ended.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
   async endKeys(hasEnded: (key: string) => boolean): Promise<void> {
     const keys = this.#peerKeys
     let row = 0
@@ -362,7 +382,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#ledger.write(this.#peerKeys)
   }
 
-  /** Records that the peer in the draft has completed a download, or has begun it again. A client's completion is counted once. */
+  /**
+   * Records that the peer in the draft has completed a download, or has begun it again. A client's
+   * completion is counted once.
+   */
   #recordDownload(infoHash: Uint8Array, { event, client }: Announcement): void {
     const swarm = Buffer.from(infoHash).toString('latin1')
     const name = Sessions.nameOf(
@@ -419,7 +442,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#ledger.write(table)
   }
 
-  /** Peers out of reach are dropped and not replaced, because a search for others could take a whole list. */
+  /**
+   * Peers out of reach are dropped and not replaced, because a search for others could take a whole
+   * list.
+   */
   #pickReachable(
     infoHash: Uint8Array,
     swarm: number,
@@ -447,7 +473,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return rows
   }
 
-  /** Adds peers from two lists, seeds and leechers, of which `first` is the one that the client needs more. */
+  /**
+   * Adds peers from two lists, seeds and leechers, of which `first` is the one that the client
+   * needs more.
+   */
   #fill(
     rows: number[],
     swarm: number,
@@ -457,10 +486,12 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   ): void {
     const room = max - rows.length
     if (room === 0) return
-    // `seedsFirst` is true for a leecher, false for a seed, and undefined if that is unknown. `words[list + 1]` is the length of a list.
+    // `seedsFirst` is true for a leecher, false for a seed, and undefined if that is unknown.
+    // `words[list + 1]` is the length of a list.
     const first = this.index.listOf(swarm, kind, seedsFirst !== false)
     const second = this.index.listOf(swarm, kind, seedsFirst === false)
-    // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet. Seeds need no seeds.
+    // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet.
+    // Seeds need no seeds.
     const share = seedsFirst === undefined ? 1 / 2 : seedsFirst ? 1 / 4 : 0
     const others =
       this.index.words[second + 1]! - (this.#isInList(self, seedsFirst === false) ? 1 : 0)
@@ -473,7 +504,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return row !== 0 && (flags & (FLAGS.SEED | FLAGS.GONE)) === (isSeed ? FLAGS.SEED : 0)
   }
 
-  /** Prefers the peers of near gateways, except for a quarter, so that the swarm does not fall apart into regions. */
+  /**
+   * Prefers the peers of near gateways, except for a quarter, so that the swarm does not fall apart
+   * into regions.
+   */
   #take(list: number, count: number, self: number, rows: number[]): void {
     const { distances, farthestMs } = this.#ledger
     if (farthestMs <= NEAR_MS || this.index.words[list + 1]! <= count) {

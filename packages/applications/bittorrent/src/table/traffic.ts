@@ -1,23 +1,29 @@
-// Counts the bytes that each user of a tracker has uploaded and downloaded. A user is identified by a key (passkey). The counts are kept in
-// tables of the ledger, which replicates them between the gateways (../ledger/ledger.ts). Each credit also goes into the feed (../feed/feed.ts).
+// Counts the bytes that each user of a tracker has uploaded and downloaded. A user is identified by
+// a key (passkey). The counts are kept in tables of the ledger, which replicates them between the
+// gateways (../ledger/ledger.ts). Each credit also goes into the feed (../feed/feed.ts).
 //
-// A client reports totals since it started a torrent (BEP 3). So its last report is kept, as a session (sessions.ts), and only the increase
-// is credited. A session is named by key, torrent and peer id. The address is left out, because a client with several addresses sends the
-// same report from each. The first report of a session is credited nothing, as in Ocelot and UNIT3D-Announce: its totals may be saved
-// ones, which were credited before.
+// A client reports totals since it started a torrent (BEP 3). So its last report is kept, as a
+// session (sessions.ts), and only the increase is credited. A session is named by key, torrent and
+// peer id. The address is left out, because a client with several addresses sends the same report
+// from each. The first report of a session is credited nothing, as in Ocelot and UNIT3D-Announce:
+// its totals may be saved ones, which were credited before.
 //
-// Each of these addresses, with its port, is a channel. One channel may lag behind the others, even across a restart of the client, and its
-// lower totals must not be mistaken for another restart. So the last report of each channel is kept too, in the same table. A channel is
-// named without the key, so a client that gets a new key continues from its totals. Other users may know its peer id, but cannot report
-// from its address.
+// Each of these addresses, with its port, is a channel. One channel may lag behind the others, even
+// across a restart of the client, and its lower totals must not be mistaken for another restart. So
+// the last report of each channel is kept too, in the same table. A channel is named without the
+// key, so a client that gets a new key continues from its totals. Other users may know its peer id,
+// but cannot report from its address.
 //
-// A client reports a hybrid torrent (BEP 52) under both its info-hashes, with one peer id and the same totals. libtorrent has a peer id
-// for each torrent, so both info-hashes share one session. For other clients, nothing but the totals shows that the two belong together.
-// So an increase is not credited if the client has just reported its twin: the same increase of another torrent.
+// A client reports a hybrid torrent (BEP 52) under both its info-hashes, with one peer id and the
+// same totals. libtorrent has a peer id for each torrent, so both info-hashes share one session.
+// For other clients, nothing but the totals shows that the two belong together. So an increase is
+// not credited if the client has just reported its twin: the same increase of another torrent.
 //
-// A session holds the last step of the totals, `from` → `to`, each as [uploaded, downloaded]. `start` counts the client's restarts, `at` is the second in
-// which its totals last began again, and `age` the seconds since its last report. `write` stores a session, and `raise` also credits its increase.
-// If two gateways credit the same increase, one of them takes it back later. Until then it is the key's excess, which `of` subtracts.
+// A session holds the last step of the totals, `from` → `to`, each as [uploaded, downloaded].
+// `start` counts the client's restarts, `at` is the second in which its totals last began again,
+// and `age` the seconds since its last report. `write` stores a session, and `raise` also credits
+// its increase. If two gateways credit the same increase, one of them takes it back later. Until
+// then it is the key's excess, which `of` subtracts.
 import { crc32 } from 'node:zlib'
 import { BittorrentError } from '../errors.ts'
 import type { Feed } from '../feed/feed.ts'
@@ -40,7 +46,8 @@ import {
 } from './sessions.ts'
 
 /**
- * Byte offsets in the record of what one gateway has credited to a key. `changes` is its version: it also grows when bytes are taken back.
+ * Byte offsets in the record of what one gateway has credited to a key. `changes` is its version:
+ * it also grows when bytes are taken back.
  */
 const CREDIT = {
   gateway: KEY_BYTES,
@@ -49,9 +56,15 @@ const CREDIT = {
   expiry: KEY_BYTES + 28
 } as const
 
-/** A client that was silent for longer than this, as on a sleeping laptop, loses the increase that it reports next. */
+/**
+ * A client that was silent for longer than this, as on a sleeping laptop, loses the increase that
+ * it reports next.
+ */
 const SESSION_SECONDS = 3 * 86_400
-/** Within this time, a lower report was overtaken by a later one. After it, the client has restarted without saying so. */
+/**
+ * Within this time, a lower report was overtaken by a later one. After it, the client has restarted
+ * without saying so.
+ */
 const OVERTAKEN_SECONDS = 60
 /** Sessions and channels of the whole network: 80 bytes each. */
 const MAX_SESSIONS = 8_000_000
@@ -59,15 +72,24 @@ const MAX_SESSIONS = 8_000_000
 const STOPPED = NEVER
 /** Twins arrive within this time. */
 const TWIN_SECONDS = 60
-/** The peer ids of µTorrent, BitTorrent and aria2. They use one id for all torrents and lack BEP 52, so their equal increases are chance. */
+/**
+ * The peer ids of µTorrent, BitTorrent and aria2. They use one id for all torrents and lack BEP 52,
+ * so their equal increases are chance.
+ */
 const HAS_NO_TWINS = /^(?:-(?:U[TMW]|BT)|A2-)/
-/** The peer ids of libtorrent 2, qBittorrent from 4.3, and Deluge 2. libtorrent makes an id for each torrent. */
+/**
+ * The peer ids of libtorrent 2, qBittorrent from 4.3, and Deluge 2. libtorrent makes an id for each
+ * torrent.
+ */
 const HAS_ID_PER_TORRENT = /^-(?:LT2|qB(?:4[3-9]|[5-9])|DE2)/
 
 export class Traffic {
   readonly #ledger: Ledger
   readonly #sessions: Sessions
-  /** The increases of the last minute, to recognize twins. Each is a session of its own, whose `at` holds a checksum of the info-hash. */
+  /**
+   * The increases of the last minute, to recognize twins. Each is a session of its own, whose `at`
+   * holds a checksum of the info-hash.
+   */
   readonly #twins: Sessions
   /** Seeding times and completed downloads (seeding.ts). */
   readonly #seeding: Sessions
@@ -75,7 +97,8 @@ export class Traffic {
   readonly #feed: Feed
 
   constructor(ledger: Ledger, feed: Feed) {
-    // A report adds its credits to the feed itself, as one entry. What is taken back later needs an entry of its own.
+    // A report adds its credits to the feed itself, as one entry. What is taken back later needs an
+    // entry of its own.
     const credit = (key: string, change: Totals, torrent: string) => {
       this.#credit(key, change)
       if (isTakenBack(change)) feed.add(key, Buffer.from(torrent, 'latin1'), change, NOTHING)
@@ -88,7 +111,8 @@ export class Traffic {
       new Sessions(ledger, {
         type: 10,
         seconds: TWIN_SECONDS,
-        // This table only takes back twins that two gateways have credited at the same moment. The sessions do everything else.
+        // This table only takes back twins that two gateways have credited at the same moment. The
+        // sessions do everything else.
         credit: (key, change, torrent) => isTakenBack(change) && credit(key, change, torrent),
         canOverlap: (a, b) => a.at !== b.at
       })
@@ -126,13 +150,18 @@ export class Traffic {
     })
   }
 
-  /** Finds the client's last totals, detects a restart, and credits the increase unless it is a twin. @returns the bytes that it has credited */
+  /**
+   * Finds the client's last totals, detects a restart, and credits the increase unless it is a
+   * twin.
+   * @returns the bytes that it has credited
+   */
   #report(report: Report, name: string, channel: string): Totals {
     const { key, bytes: given, event } = report
     const { seconds } = this.#ledger
     const [torrent, id] = [textOf(report.infoHash), textOf(report.peerId)]
-    // libtorrent has a peer id for each torrent, so both info-hashes share a joint session, and may report at different times. Other clients
-    // borrow such an id for all their torrents. So unless the request has libtorrent's form, only a first twin creates the joint session.
+    // libtorrent has a peer id for each torrent, so both info-hashes share a joint session, and may
+    // report at different times. Other clients borrow such an id for all their torrents. So unless
+    // the request has libtorrent's form, only a first twin creates the joint session.
     const jointName = HAS_ID_PER_TORRENT.test(id) ? Sessions.nameOf(key, id) : undefined
     const joint = jointName === undefined ? undefined : this.#sessions.read(jointName)
     const ofChannel = this.#sessions.read(channel)
@@ -141,11 +170,13 @@ export class Traffic {
     const reported = each((index) => given[index] ?? last.to[index])
     const isBelow = ({ to }: { to: Totals }) => reported[0] < to[0] || reported[1] < to[1]
     const isStart = event === 'started'
-    // The channel is behind if another channel has reported a restart since. It may then still report the totals from before that.
+    // The channel is behind if another channel has reported a restart since. It may then still
+    // report the totals from before that.
     const isBehind = ofChannel !== undefined && ofChannel.start < last.start
     const isJustRestarted = last.at !== STOPPED && seconds - last.at <= OVERTAKEN_SECONDS
     if (isBehind && isJustRestarted && !isStart && !isBelow(ofChannel)) return NOTHING
-    // Lower totals mean a restart, unless a later report has merely overtaken this one. Counting then begins again from them.
+    // Lower totals mean a restart, unless a later report has merely overtaken this one. Counting
+    // then begins again from them.
     const hasRestartedHere =
       ofChannel !== undefined &&
       !isBehind &&
@@ -184,7 +215,8 @@ export class Traffic {
     const { draft, bytes } = this.#credits
     draft.set(keyBytes(key))
     draft.writeUInt32BE(this.#ledger.gateway, CREDIT.gateway)
-    // `draft` is the record that `write` stores, and `row` the offset of the present one. Without one that is 0, where `bytes` has only zeros.
+    // `draft` is the record that `write` stores, and `row` the offset of the present one. Without
+    // one that is 0, where `bytes` has only zeros.
     const row = this.#credits.find(draft)
     const changes = bytes.readDoubleBE(row + CREDIT.changes) + Math.abs(change[0] + change[1])
     draft.writeDoubleBE(changes, CREDIT.changes)
@@ -204,7 +236,10 @@ function isTakenBack([first, second]: Totals): boolean {
 
 type Reported = ReturnType<Sessions['read']>
 
-/** The later of a session's totals and its channel's. The channel is ahead if the client has reported with another key since. */
+/**
+ * The later of a session's totals and its channel's. The channel is ahead if the client has
+ * reported with another key since.
+ */
 function laterOf(session: Reported, ofChannel: Reported): Reported {
   if (session === undefined || ofChannel === undefined) return session ?? ofChannel
   if (session.start !== ofChannel.start)

@@ -1,9 +1,10 @@
-// Makes and checks the connection ids of the UDP tracker (BEP 15). A client first asks for an id, and has to send it with each request.
-// That proves that it receives packets at its address.
+// Makes and checks the connection ids of the UDP tracker (BEP 15). A client first asks for an id,
+// and has to send it with each request. That proves that it receives packets at its address.
 //
-// An id is the time when it was made, and a hash of that time, the address and a secret. So no list of ids is needed, and the age of an id
-// shows how long the client took. The port is not hashed, because a router may give each packet of a client another port. All gateways have
-// the same secret, and keep it, so an id outlasts a restart or a failover.
+// An id is the time when it was made, and a hash of that time, the address and a secret. So no list
+// of ids is needed, and the age of an id shows how long the client took. The port is not hashed,
+// because a router may give each packet of a client another port. All gateways have the same
+// secret, and keep it, so an id outlasts a restart or a failover.
 import { hash } from 'node:crypto'
 import type { Endpoint } from '@halley/mainline'
 import { CONNECTION_MS } from './limits.ts'
@@ -34,9 +35,13 @@ export class ConnectionIds {
     return id
   }
 
-  /** @param id its first 8 bytes count @returns its age in milliseconds; undefined if it was not made for this address, or is too old */
+  /**
+   * @param id its first 8 bytes count
+   * @returns its age in milliseconds; undefined if it was not made for this address, or is too old
+   */
   age(id: Buffer, from: Endpoint, now: number): number | undefined {
-    // The id has only the low bits of its time. The whole time is the latest possible one that ends in those bits.
+    // The id has only the low bits of its time. The whole time is the latest possible one that ends
+    // in those bits.
     const latest = Math.floor(now / UNIT_MS) + AHEAD_UNITS
     const units = latest - ((latest - id.readUIntBE(0, TIME_BYTES) + ROUND) % ROUND)
     const age = Math.max(0, latest - AHEAD_UNITS - units) * UNIT_MS
@@ -52,7 +57,10 @@ export class ConnectionIds {
   }
 }
 
-/** An id has 40 bits of this hash, so a forger needs 10^12 packets for one announcement. It is a string, which is faster to make than a buffer. */
+/**
+ * An id has 40 bits of this hash, so a forger needs 10^12 packets for one announcement. It is a
+ * string, which is faster to make than a buffer.
+ */
 function digestOf(secret: string, units: number, { ip }: Endpoint): string {
   return hash('sha256', `${secret} ${units} ${ip}`, 'binary')
 }

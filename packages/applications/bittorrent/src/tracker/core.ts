@@ -1,8 +1,10 @@
-// The logic that the HTTP, UDP and WebSocket trackers share; they only parse requests and format answers. A client announces itself to join
-// a swarm (the peers of a torrent) and get other peers, and scrapes to get a swarm's counts. This file checks the limits and the policy,
-// passes both to the store of swarms, and decides what to answer.
+// The logic that the HTTP, UDP and WebSocket trackers share; they only parse requests and format
+// answers. A client announces itself to join a swarm (the peers of a torrent) and get other peers,
+// and scrapes to get a swarm's counts. This file checks the limits and the policy, passes both to
+// the store of swarms, and decides what to answer.
 //
-// The ledger (../ledger/ledger.ts) replicates the trackers' tables. Changes that `Ledger.commit` gathers within a few milliseconds share one write, a round.
+// The ledger (../ledger/ledger.ts) replicates the trackers' tables. Changes that `Ledger.commit`
+// gathers within a few milliseconds share one write, a round.
 
 import {
   COMPACT_BYTES,
@@ -108,7 +110,8 @@ export class TrackerCore {
   }
 
   /**
-   * Resolves when the round of the announcement has ended, or as `offerInOutage` does. A client with port 0 accepts no connections. It gets peers, but is not announced to them.
+   * Resolves when the round of the announcement has ended, or as `offerInOutage` does. A client
+   * with port 0 accepts no connections. It gets peers, but is not announced to them.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
   async announce(peer: Endpoint, asked: AnnounceRequest): Promise<Offer> {
@@ -137,8 +140,8 @@ export class TrackerCore {
   }
 
   /**
-   * Like `announce`, for a request that has passed `admit`, and synchronous: the caller runs it within a commit of the ledger, and sends the answer
-   * once that commit has resolved.
+   * Like `announce`, for a request that has passed `admit`, and synchronous: the caller runs it
+   * within a commit of the ledger, and sends the answer once that commit has resolved.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY
    */
   announceInRound(peer: Endpoint, asked: AnnounceRequest): Offer {
@@ -149,8 +152,10 @@ export class TrackerCore {
   }
 
   /**
-   * Answers an announcement that could not be made durable, with the peers that this gateway has. The client is asked back soon.
-   * @throws `outage` if there are no peers, or if the client has completed its download: it would not report that again
+   * Answers an announcement that could not be made durable, with the peers that this gateway has.
+   * The client is asked back soon.
+   * @throws `outage` if there are no peers, or if the client has completed its download: it would
+   *   not report that again
    */
   async offerInOutage(peer: Endpoint, asked: AnnounceRequest, outage: unknown): Promise<Offer> {
     return this.#despiteOutage(await this.#offer(peer, asked), asked, outage)
@@ -188,7 +193,8 @@ export class TrackerCore {
   }
 
   async #askFirst(peer: Endpoint, asked: AnnounceRequest): Promise<Admission> {
-    // The user's bytes count whatever the verdict is. The same round brings the other gateways' peers.
+    // The user's bytes count whatever the verdict is. The same round brings the other gateways'
+    // peers.
     const reported = this.store(peer, asked, this.#lifetimeMs(), () => this.swarms.catchUp())
     const earlierOutage = await reported.then(() => undefined, tolerateOutage)
     const { swarms } = this
@@ -209,7 +215,10 @@ export class TrackerCore {
     )
   }
 
-  /** One and a half intervals. @param chosen a tracker object's interval, which counts if it is the longer one */
+  /**
+   * One and a half intervals.
+   * @param chosen a tracker object's interval, which counts if it is the longer one
+   */
   #lifetimeMs(chosen = 0): number {
     return Math.max(1_500 * Math.max(chosen, this.rules.settings.interval), MIN_LIFETIME_MS)
   }
@@ -235,12 +244,18 @@ export class TrackerCore {
     return { ...(await swarms.offer(asked.infoHash, peer, { ...want, max })), otherPeers }
   }
 
-  /** Seconds until the client's next announcement. The interval of a tracker object is passed on as it is. */
+  /**
+   * Seconds until the client's next announcement. The interval of a tracker object is passed on as
+   * it is.
+   */
   intervalOf(offer: Offer): number {
     return offer.interval ?? this.vary(this.rules.settings.interval)
   }
 
-  /** Varies an interval at random, if the policy says so. Clients that have started together then drift apart. */
+  /**
+   * Varies an interval at random, if the policy says so. Clients that have started together then
+   * drift apart.
+   */
   vary(seconds: number): number {
     if (!this.rules.settings.varyInterval) return seconds
     return Math.round(seconds * (1 + INTERVAL_VARIATION * (2 * Math.random() - 1)))
@@ -256,7 +271,8 @@ export class TrackerCore {
   }
 
   /**
-   * Checks an announcement against the policy, which has to be loaded, and stores it together with the bytes that it reports.
+   * Checks an announcement against the policy, which has to be loaded, and stores it together with
+   * the bytes that it reports.
    * @throws BittorrentError TRACKER_REFUSED, and what `write` throws
    */
   store(
@@ -275,10 +291,12 @@ export class TrackerCore {
     const channel = `${holderOf(ip)} ${port}`
     const report = { key, infoHash, peerId, bytes, event, seed, lifetimeMs, isLibtorrent, channel }
     const reported = this.#options.traffic?.report(report)
-    // Within `Ledger.commit`, both promises are the one of the ledger's round, whose failure the caller handles.
+    // Within `Ledger.commit`, both promises are the one of the ledger's round, whose failure the
+    // caller handles.
     if (reported === undefined || reported === written) return written
     const both = Promise.all([written, reported])
-    // `announceInRound` does not wait for this. Its commit has failed already if the promises differ.
+    // `announceInRound` does not wait for this. Its commit has failed already if the promises
+    // differ.
     both.catch(() => {})
     return both
   }
@@ -312,7 +330,8 @@ export class TrackerCore {
   }
 
   /**
-   * Applies the policy. The key comes first, so that a stranger does not learn which torrents a private tracker has.
+   * Applies the policy. The key comes first, so that a stranger does not learn which torrents a
+   * private tracker has.
    * @returns whether the key is valid
    * @throws BittorrentError TRACKER_REFUSED
    */
@@ -399,7 +418,8 @@ function plausible(bytes = Number.NaN): number | undefined {
 /** The words by which clients and their scripts recognize a torrent that was removed. */
 export const UNREGISTERED = 'unregistered torrent'
 
-// These are made once, because a flood gets many of them, and a stack trace costs more than an answer.
+// These are made once, because a flood gets many of them, and a stack trace costs more than an
+// answer.
 const TOO_OFTEN = refused('too many requests from your address')
 const TOO_MANY = new BittorrentError('SWARM_BUSY', 'too many requests; try again later')
 

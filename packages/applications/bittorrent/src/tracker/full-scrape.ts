@@ -1,5 +1,6 @@
-// Builds the answer to a full scrape, a request for the counts of peers of all torrents (BEP 48). The answer has 70 bytes for each torrent,
-// so it is built in steps, and all clients share one copy.
+// Builds the answer to a full scrape, a request for the counts of peers of all torrents (BEP 48).
+// The answer has 70 bytes for each torrent, so it is built in steps, and all clients share one
+// copy.
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'

@@ -1,6 +1,6 @@
-// Parses the query string of an announce or scrape request to the HTTP tracker (BEP 3, 48). URLSearchParams cannot do it, because
-// info-hashes are percent-encoded bytes and not text. Clients write queries in different ways, so a query is refused only if its meaning is
-// unclear.
+// Parses the query string of an announce or scrape request to the HTTP tracker (BEP 3, 48).
+// URLSearchParams cannot do it, because info-hashes are percent-encoded bytes and not text. Clients
+// write queries in different ways, so a query is refused only if its meaning is unclear.
 import { refused } from '../errors.ts'
 import { EVENTS, HASH_BYTES } from '../swarms.ts'
 import type { AnnounceRequest } from './core.ts'
@@ -18,7 +18,8 @@ export interface HttpAnnouncement extends AnnounceRequest {
 /** @param query the part after the question mark @throws BittorrentError TRACKER_REFUSED */
 export function parseAnnounce(query: string): HttpAnnouncement {
   const parameters = parametersOf(query)
-  // The tracker's URL may have parameters of its own, to which the client appends. So the last value of a name is the client's.
+  // The tracker's URL may have parameters of its own, to which the client appends. So the last
+  // value of a name is the client's.
   const last = (name: string) => parameters.get(name)?.at(-1)
   if (new Set(parameters.get('info_hash')).size > 1)
     throw refused('one info_hash at a time can be announced')
@@ -39,7 +40,8 @@ export function parseAnnounce(query: string): HttpAnnouncement {
     isSeed: left === undefined ? undefined : left === 0n,
     uploaded: Number(last('uploaded') || undefined),
     downloaded: Number(last('downloaded') || undefined),
-    // Of the clients with libtorrent's peer ids, only libtorrent itself sends this: a script that borrows an id does not.
+    // Of the clients with libtorrent's peer ids, only libtorrent itself sends this: a script that
+    // borrows an id does not.
     isLibtorrent: parameters.has('corrupt'),
     max: max === undefined ? undefined : Number(max)
   }
@@ -66,7 +68,10 @@ function parametersOf(query: string): Map<string, string[]> {
   return parameters
 }
 
-/** Decodes percent-encoding, and `+` as a space. Any other `%` stands for itself, as in a URL's own parameters. */
+/**
+ * Decodes percent-encoding, and `+` as a space. Any other `%` stands for itself, as in a URL's own
+ * parameters.
+ */
 function decoded(text: string): string {
   return text.replace(/\+|%([0-9a-fA-F]{2})/g, (_, hex) =>
     hex === undefined ? ' ' : String.fromCharCode(Number.parseInt(hex, 16))
@@ -80,7 +85,10 @@ export function parseHash(text: unknown, name: string): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-/** An integer of any size. A client that does not know how much is left sends 2^63 - 1, 2^64 - 1 or -1. */
+/**
+ * An integer of any size. A client that does not know how much is left sends 2^63 - 1, 2^64 - 1 or
+ * -1.
+ */
 function parseInteger(text: string | undefined, name: string): bigint | undefined {
   if (text === undefined || text === '') return undefined
   if (!/^-?\d+$/.test(text)) throw refused(`${name} is not a number`)

@@ -1,5 +1,6 @@
-// The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers announcements and scrapes (url.ts) in bencode. Errors are answered with status 200
-// and a failure reason, as BEP 3 requires. It hands WebSockets to web-tracker.ts.
+// The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers announcements and scrapes (url.ts) in
+// bencode. Errors are answered with status 200 and a failure reason, as BEP 3 requires. It hands
+// WebSockets to web-tracker.ts.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import {
   COMPACT_BYTES,
@@ -83,7 +84,8 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
   )
   const intake: Intake = options.load?.watch(server) ?? UNWATCHED
   server.on('upgrade', (request, socket, head) => {
-    // WebSockets stay open, so web-tracker.ts limits them separately, by the client's address even behind a proxy.
+    // WebSockets stay open, so web-tracker.ts limits them separately, by the client's address even
+    // behind a proxy.
     releaseConnection(socket)
     if (web === undefined || request.socket.remoteAddress === undefined)
       return void socket.destroy()
@@ -151,7 +153,10 @@ function countAt(ip: string, peers: Buffer): number {
   return count
 }
 
-/** The peers of the client's other IP version, without the client itself, and without those that would cost it its list (`peerList`). */
+/**
+ * The peers of the client's other IP version, without the client itself, and without those that
+ * would cost it its list (`peerList`).
+ */
 function usableOf(
   core: TrackerCore,
   peers: Buffer,
@@ -169,8 +174,9 @@ function usableOf(
 }
 
 /**
- * The peers as a list, if the client prefers that to the compact form. The list needs the id of each peer (BEP 3), which one from the DHT
- * lacks. If one is missing, the result is undefined, and the compact form is sent, as BEP 23 allows.
+ * The peers as a list, if the client prefers that to the compact form. The list needs the id of
+ * each peer (BEP 3), which one from the DHT lacks. If one is missing, the result is undefined, and
+ * the compact form is sent, as BEP 23 allows.
  */
 function peerList(
   core: TrackerCore,
@@ -185,7 +191,10 @@ function peerList(
   return ids && peers.some((peer) => peer['peer id'] === undefined) ? undefined : { peers }
 }
 
-/** libtorrent ignores `retry in` (BEP 31, in minutes). It waits for the `interval` even of a failure, and for 30 minutes if there is none. */
+/**
+ * libtorrent ignores `retry in` (BEP 31, in minutes). It waits for the `interval` even of a
+ * failure, and for 30 minutes if there is none.
+ */
 function failureOf(core: TrackerCore, error: unknown): Encodable {
   return {
     'failure reason': core.reasonOf(error),

@@ -1,5 +1,6 @@
-// The trackers' store of swarms (the peers of each torrent) for a tracker object that keeps its peers. It serves them from Halley objects
-// that run the operator's code, in place of the table in memory (../table/swarm-table.ts).
+// The trackers' store of swarms (the peers of each torrent) for a tracker object that keeps its
+// peers. It serves them from Halley objects that run the operator's code, in place of the table in
+// memory (../table/swarm-table.ts).
 
 import { compactList, type Endpoint, otherFamily } from '@halley/mainline'
 import { LruMap } from '@halley/model'
@@ -21,13 +22,19 @@ import { MAX_PEER_IDS } from './limits.ts'
 /** How long a client waits for an object: for its turn, and then for the request itself. */
 const WAIT_MS = MAX_WAIT_MS + 1_500
 
-/** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
+/**
+ * A store of swarms with cached counts, since the answer to each announcement has the counts of the
+ * swarm.
+ */
 export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
 
 export class ObjectSwarms implements TrackerSwarms {
   readonly #swarms: CountedSwarms
   readonly #combines: boolean
-  /** Objects have no peer ids. These are the ids of the peers that announced themselves here, by swarm and address. */
+  /**
+   * Objects have no peer ids. These are the ids of the peers that announced themselves here, by
+   * swarm and address.
+   */
   readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
 
   /** @param combines whether an answer may have the peers of both IP versions */

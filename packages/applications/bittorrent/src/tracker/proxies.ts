@@ -1,9 +1,10 @@
 // Finds the client of an HTTP request that has passed reverse proxies. Any client can write their
 // headers too, so only the proxies that the operator has listed are believed.
 //
-// A tracker that took a proxy for the client would offer the proxy as a peer. So it refuses a request
-// that an unlisted proxy has forwarded, and one whose listed proxy names no client. But a client may
-// have a proxy of its own, so a public address that a listed proxy has seen is always served.
+// A tracker that took a proxy for the client would offer the proxy as a peer. So it refuses a
+// request that an unlisted proxy has forwarded, and one whose listed proxy names no client. But a
+// client may have a proxy of its own, so a public address that a listed proxy has seen is always
+// served.
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { invalidAddress, SCOPES, scopeOf } from '@halley/mainline'
 import {
@@ -45,7 +46,10 @@ export class Proxies {
   readonly #isProxy: IsProxy
   readonly #warnings: ProxyWarnings
 
-  /** @param trusted addresses, and ranges such as 10.0.0.0/8 @throws MainlineError ADDRESS_INVALID */
+  /**
+   * @param trusted addresses, and ranges such as 10.0.0.0/8
+   * @throws MainlineError ADDRESS_INVALID
+   */
   constructor(trusted: readonly string[], warnings = new ProxyWarnings()) {
     this.#isProxy = listedProxies(trusted, (text) =>
       invalidAddress(text, `"${text}" is neither an address nor a range`)
@@ -54,7 +58,8 @@ export class Proxies {
   }
 
   /**
-   * The last address that can be believed, which may be that of a proxy. It suffices for rate limits.
+   * The last address that can be believed, which may be that of a proxy. It suffices for rate
+   * limits.
    * @throws BittorrentError TRACKER_REFUSED if a listed proxy wrote something other than an address
    */
   senderOf({ socket, headers }: Request): string {
@@ -76,7 +81,8 @@ export class Proxies {
       if (at > 0 && named === sender) continue
       if (!this.#isProxy(sender)) {
         if (at > 0 && scopeOf(sender) === SCOPES.internet) {
-          // A company's proxy names a private address. A public one suggests a CDN that is not listed.
+          // A company's proxy names a private address. A public one suggests a CDN that is not
+          // listed.
           if (named !== undefined && scopeOf(named) === SCOPES.internet)
             this.#warnings.doubtful(sender)
           break
@@ -97,8 +103,8 @@ export class Proxies {
   }
 
   /**
-   * A proxy that sets no header, as nginx by default, shows only in a crowd of peers at its address.
-   * They may also be the clients of one machine, so they are served.
+   * A proxy that sets no header, as nginx by default, shows only in a crowd of peers at its
+   * address. They may also be the clients of one machine, so they are served.
    * @param countNeighbours how many of the offered peers have the client's own address
    * @returns a warning for the client, if that address seems to be a proxy's
    */

@@ -1,7 +1,9 @@
-// Tells the operator that a proxy hides the tracker's clients (proxies.ts), in the log and in health.
+// Tells the operator that a proxy hides the tracker's clients (proxies.ts), in the log and in
+// health.
 //
-// Any client can pose as a proxy. So there is one warning at a time, which quotes no header and makes
-// no check fail. It ends soon after its cause, and the log gets a line every five minutes at most.
+// Any client can pose as a proxy. So there is one warning at a time, which quotes no header and
+// makes no check fail. It ends soon after its cause, and the log gets a line every five minutes at
+// most.
 import { steadyMs } from '@halley/clock'
 import { throttled } from '../counts.ts'
 
@@ -12,7 +14,10 @@ export interface Warning {
 }
 
 const LASTS_MS = 5 * 60_000
-/** A proxy that matters sends more than one request in this many. A stranger has to keep up with that. */
+/**
+ * A proxy that matters sends more than one request in this many. A stranger has to keep up with
+ * that.
+ */
 const LASTS_REQUESTS = 100
 
 export class ProxyWarnings {

@@ -1,8 +1,9 @@
-// Measures the round-trip time to the trackers' clients, if the choice of their peers depends on it. The shortest recent time counts, because
-// queues and busy machines only add to it.
+// Measures the round-trip time to the trackers' clients, if the choice of their peers depends on
+// it. The shortest recent time counts, because queues and busy machines only add to it.
 //
-// By UDP, the age of a new connection id is a round trip. HTTP has nothing of the kind, so the gateway may probe: it opens a TCP connection to the
-// announced port, as trackers do to detect NATs, and sends nothing. A refusal takes a round trip too.
+// By UDP, the age of a new connection id is a round trip. HTTP has nothing of the kind, so the
+// gateway may probe: it opens a TCP connection to the announced port, as trackers do to detect
+// NATs, and sends nothing. A refusal takes a round trip too.
 import { connect } from 'node:net'
 import { type Endpoint, showEndpoint } from '@halley/mainline'
 import { LruMap } from '@halley/model'

@@ -1,7 +1,9 @@
-// Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
+// Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP
+// protocol of BEP 15 on the UDP port with the same number.
 //
-// They only parse requests and format answers, and `TrackerCore` decides for all. The table has all swarms in memory, and the ledger replicates it between the
-// gateways. If the core stores its swarms in that table, the UDP tracker serves announcements in the ledger's batches.
+// They only parse requests and format answers, and `TrackerCore` decides for all. The table has all
+// swarms in memory, and the ledger replicates it between the gateways. If the core stores its
+// swarms in that table, the UDP tracker serves announcements in the ledger's batches.
 
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
@@ -31,11 +33,14 @@ export interface TrackerOptions extends Omit<CoreOptions, 'acceptsLocal' | 'now'
   /** The secrets of connection ids. Default: a random one. */
   readonly secrets?: () => readonly string[]
   /**
-   * HOST:PORT, one or several. Port 0 takes a port that is free for both protocols. `[::]` also serves IPv4, if the system allows it and no
-   * IPv4 address with the same port is listed.
+   * HOST:PORT, one or several. Port 0 takes a port that is free for both protocols. `[::]` also
+   * serves IPv4, if the system allows it and no IPv4 address with the same port is listed.
    */
   readonly listen: string | readonly string[]
-  /** Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` is trusted. Default: none. */
+  /**
+   * Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` is trusted.
+   * Default: none.
+   */
   readonly proxies?: readonly string[]
   /** Learns of proxies that hide the clients. Default: nothing does. */
   readonly proxyWarnings?: ProxyWarnings
@@ -118,8 +123,8 @@ interface Listening {
 }
 
 /**
- * Opens the TCP and the UDP port. With port 0 the system chooses one that is free for TCP, but it may be in use for UDP. So several are
- * tried.
+ * Opens the TCP and the UDP port. With port 0 the system chooses one that is free for TCP, but it
+ * may be in use for UDP. So several are tried.
  * @param isDualStack whether an IPv6 address also serves IPv4
  */
 async function listenBoth(

@@ -1,6 +1,6 @@
-// The UDP tracker (BEP 15): it takes a packet, and sends at most one packet as the answer. Without a valid connection id, which proves
-// the client's address (connection-ids.ts), no answer is longer than its request. So an attacker gains nothing by forging the address of a
-// victim.
+// The UDP tracker (BEP 15): it takes a packet, and sends at most one packet as the answer. Without
+// a valid connection id, which proves the client's address (connection-ids.ts), no answer is longer
+// than its request. So an attacker gains nothing by forging the address of a victim.
 import { steadyMs, wallMs } from '@halley/clock'
 import { canonicalIp, type Endpoint, familyOf } from '@halley/mainline'
 import { refused } from '../errors.ts'
@@ -27,7 +27,10 @@ const OPTIONS = { end: 0, padding: 1, url: 2 } as const
 const HEAD_BYTES = 16
 const ANNOUNCE_BYTES = 98
 const PEER_ID_AT = 36
-/** This error is shorter than the shortest request that it answers, which is a scrape of one swarm with 36 bytes. */
+/**
+ * This error is shorter than the shortest request that it answers, which is a scrape of one swarm
+ * with 36 bytes.
+ */
 const BAD_ID = 'bad connection id'
 const MALFORMED = refused('unknown action, or the request is too short')
 
@@ -35,7 +38,10 @@ export interface Client extends Endpoint {
   send(answer: Buffer): void
 }
 
-/** An announcement that waits for the next round of the ledger, which makes a batch of them durable (../ledger/ledger.ts). */
+/**
+ * An announcement that waits for the next round of the ledger, which makes a batch of them durable
+ * (../ledger/ledger.ts).
+ */
 interface Waiting {
   readonly packet: Buffer
   answer: Buffer | undefined
@@ -63,7 +69,8 @@ export class UdpTracker {
   /** @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
   async listen(at: Endpoint, isDualStack: boolean, open = listenUdp): Promise<UdpSocket> {
     const received = (packet: Buffer, { address, port }: Sender, via?: string) => {
-      // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
+      // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer.
+      // Everything else uses the IPv4 address.
       const send = (answer: Buffer) => socket.send(answer, { ip: address, port, via })
       this.receive(packet, { ip: canonicalIp(address), port, send }, wallMs())
     }
@@ -126,8 +133,8 @@ export class UdpTracker {
     )
   }
 
-  // The announcements of a round are served in one pass. Under load, promises and a parsed request for each would outlive garbage
-  // collections, and cost more than the work itself.
+  // The announcements of a round are served in one pass. Under load, promises and a parsed request
+  // for each would outlive garbage collections, and cost more than the work itself.
   #wait(ledger: Ledger, packet: Buffer, from: Client): void {
     try {
       const leave = this.#core.admit(from.ip)
@@ -181,7 +188,10 @@ export class UdpTracker {
     return all
   }
 
-  /** A refusal would cost half as much as an answer. The clients repeat their requests, as after any lost packet. */
+  /**
+   * A refusal would cost half as much as an answer. The clients repeat their requests, as after any
+   * lost packet.
+   */
   #drop(surplus: readonly Waiting[]): void {
     for (const { leave } of surplus) leave()
     this.#core.counts.add('trackerBusy', surplus.length)
@@ -230,7 +240,10 @@ function transactionOf(request: Buffer): number {
   return request.readInt32BE(12)
 }
 
-/** The address that the client gives for itself is ignored, because it has only proven the address that it sends from. */
+/**
+ * The address that the client gives for itself is ignored, because it has only proven the address
+ * that it sends from.
+ */
 function peerOf(packet: Buffer, { ip }: Endpoint): Endpoint {
   return { ip, port: packet.readUInt16BE(96) }
 }
@@ -257,7 +270,10 @@ function requestOf(packet: Buffer, { ip }: Endpoint): AnnounceRequest {
   }
 }
 
-/** The path and query of the tracker's URL, from the options after an announcement (BEP 41). An option that is cut off is ignored. */
+/**
+ * The path and query of the tracker's URL, from the options after an announcement (BEP 41). An
+ * option that is cut off is ignored.
+ */
 function urlIn(packet: Buffer): string {
   let url = ''
   for (let at = ANNOUNCE_BYTES; at < packet.length && packet[at] !== OPTIONS.end;) {

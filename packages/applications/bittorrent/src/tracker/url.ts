@@ -1,9 +1,10 @@
-// Finds what a tracker's URL asks for, and the user's key in it. Torrents keep the URLs that they were made with, so the spellings of other
-// trackers are understood:
+// Finds what a tracker's URL asks for, and the user's key in it. Torrents keep the URLs that they
+// were made with, so the spellings of other trackers are understood:
 //
 //   /announce    /KEY/announce    /announce/KEY    /announce.php?passkey=KEY    /tracker.php/KEY/announce    udp://host/KEY
 //
-// Any other path is an announcement if its query is one, because opentracker also takes `/` and `/a`.
+// Any other path is an announcement if its query is one, because opentracker also takes `/` and
+// `/a`.
 
 export interface TrackerUrl {
   readonly action: 'announce' | 'scrape' | undefined
@@ -13,8 +14,8 @@ export interface TrackerUrl {
 }
 
 const ACTION = /^(announce|scrape)(?:\.[a-z]+)?$/i
-// In the order of precedence: Gazelle's links have the passkey as `torrent_pass`, beside an `authkey`. Some clients append their parameters
-// with a second question mark.
+// In the order of precedence: Gazelle's links have the passkey as `torrent_pass`, beside an
+// `authkey`. Some clients append their parameters with a second question mark.
 const PARAMETERS = ['passkey', 'torrent_pass', 'pid', 'pk', 'authkey'].map(
   (name) => new RegExp(`(?:^|&)${name}=([^&?]+)`)
 )

@@ -1,5 +1,5 @@
-// Parses the messages that WebTorrent clients send over their WebSocket. They are JSON, in which an info-hash or a peer id is a string of 20
-// characters, one for each byte.
+// Parses the messages that WebTorrent clients send over their WebSocket. They are JSON, in which an
+// info-hash or a peer id is a string of 20 characters, one for each byte.
 import { isPlainObject } from '@halley/model'
 import { refused } from '../errors.ts'
 import { EVENTS } from '../swarms.ts'

@@ -1,16 +1,19 @@
-// WebTorrent's tracker. A browser cannot accept connections, so it keeps a WebSocket open, and sends WebRTC offers with each announcement.
-// The tracker passes each offer to another browser of the swarm, and the answer back.
+// WebTorrent's tracker. A browser cannot accept connections, so it keeps a WebSocket open, and
+// sends WebRTC offers with each announcement. The tracker passes each offer to another browser of
+// the swarm, and the answer back.
 //
 //   browser A ──offer──► gateway 1 ──the ledger's log──► gateway 2 ──offer──► browser B
 //             ◄─answer──           ◄────────────────────           ◄─answer──
 //
-// A browser stays in its swarms until its WebSocket closes, even if it does not announce itself again, as some clients do not.
+// A browser stays in its swarms until its WebSocket closes, even if it does not announce itself
+// again, as some clients do not.
 //
-// A place is one browser in one swarm: an info-hash with a peer id. Each place belongs to one connection. Browsers learn each other's peer
-// ids, so another connection gets a place only if its holder does not answer a ping, as after a change of network.
+// A place is one browser in one swarm: an info-hash with a peer id. Each place belongs to one
+// connection. Browsers learn each other's peer ids, so another connection gets a place only if its
+// holder does not answer a ping, as after a change of network.
 //
-// The `table` has the swarms of all gateways, and the `ledger` replicates it. `Ledger.commit` runs a change once the table is up to date, and resolves
-// when that is durable.
+// The `table` has the swarms of all gateways, and the `ledger` replicates it. `Ledger.commit` runs
+// a change once the table is up to date, and resolves when that is durable.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
@@ -38,7 +41,10 @@ export interface Visitor {
 
 interface Connection extends Visitor {
   readonly socket: WebSocket
-  /** The connection's places: an info-hash and a peer id, as 40 characters. A client may use another peer id for each torrent. */
+  /**
+   * The connection's places: an info-hash and a peer id, as 40 characters. A client may use another
+   * peer id for each torrent.
+   */
   readonly places: Set<string>
   /** The places that the connection has asked for, while their holders are probed. */
   readonly claims: Map<string, Promise<void>>
@@ -49,7 +55,10 @@ interface Connection extends Visitor {
   refused: number
 }
 
-/** A message between gateways has the time, the place of its receiver, and the text for it. Without a text it asks for a probe. */
+/**
+ * A message between gateways has the time, the place of its receiver, and the text for it. Without
+ * a text it asks for a probe.
+ */
 const TIME_BYTES = 6
 const PLACE_BYTES = 40
 const PROBE = ''
@@ -82,7 +91,8 @@ export class WebTracker {
   }
 
   /**
-   * Accepts a WebSocket. A page cannot see why a handshake failed, so even a wrong key is refused only in a message.
+   * Accepts a WebSocket. A page cannot see why a handshake failed, so even a wrong key is refused
+   * only in a message.
    * @throws BittorrentError SWARM_BUSY
    */
   upgrade(request: IncomingMessage, tcp: Duplex, head: Buffer, visitor: Visitor): void {
@@ -168,7 +178,8 @@ export class WebTracker {
     } catch (error) {
       connection.refused += cost
       if (connection.refused > WEB.refusals) return connection.socket.terminate()
-      // Clients close a socket that sends no action, and show a failure only with the info-hash of their torrent.
+      // Clients close a socket that sends no action, and show a failure only with the info-hash of
+      // their torrent.
       const action = json.action === 'scrape' ? 'scrape' : 'announce'
       const infoHash = typeof json.info_hash === 'string' ? json.info_hash.slice(0, 20) : undefined
       this.#reply(connection, {
@@ -237,7 +248,8 @@ export class WebTracker {
     if ((await this.#table.catchUp().catch(tolerateOutage)) !== undefined) return
     if (this.#table.announcedElsewhere(infoHash, peerId) === undefined) return
     await this.#forward(infoHash, peerId, PROBE)
-    // If the holder is alive, its gateway announces it again. If it is dead, it leaves. A gateway that has crashed does neither.
+    // If the holder is alive, its gateway announces it again. If it is dead, it leaves. A gateway
+    // that has crashed does neither.
     const before = this.#table.announcedElsewhere(infoHash, peerId)
     for (let polls = 0; before !== undefined && polls < 2 * WEB.probePolls; polls++) {
       await setTimeout(WEB.pollMs)
@@ -252,7 +264,8 @@ export class WebTracker {
     const probe = async () => {
       connection.isAlive = false
       connection.socket.ping()
-      // Time is counted in polls, so that a pause of this process is not mistaken for the client's silence.
+      // Time is counted in polls, so that a pause of this process is not mistaken for the client's
+      // silence.
       const isSilent = () => !connection.isAlive && this.#connections.has(connection)
       for (let polls = 0; polls < WEB.probePolls && isSilent(); polls++)
         await setTimeout(WEB.pollMs)
@@ -266,7 +279,8 @@ export class WebTracker {
     return connection.probe
   }
 
-  // The peer id is not compared with the connection's, because some versions of libtorrent answer with another one.
+  // The peer id is not compared with the connection's, because some versions of libtorrent answer
+  // with another one.
   #answer(
     { passkey }: Connection,
     request: WebRequest & { type: 'answer' }

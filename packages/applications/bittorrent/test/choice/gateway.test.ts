@@ -307,7 +307,8 @@ test('a gateway', async (t) => {
         denied,
         last
       ]
-      // More answers at once would overflow the client's socket, and it would wait for the lost ones for ever.
+      // More answers at once would overflow the client's socket, and it would wait for the lost
+      // ones for ever.
       while (hashes.length > 0)
         await Promise.all(
           hashes

@@ -17,7 +17,10 @@ const example = (name: string) =>
 const choosing = (body: string) =>
   `export default { perClient: true, runs: 0, async onGet({ payload: { client, peers } }) { ${body} } }`
 
-/** 1,000 peers in five networks, of which 198.N.0.0/16 is 50 × N ms away. @returns a function that lists the networks that a client is offered */
+/**
+ * 1,000 peers in five networks, of which 198.N.0.0/16 is 50 × N ms away.
+ * @returns a function that lists the networks that a client is offered
+ */
 async function largeSwarm(t: TestContext, name: string) {
   const chooser = new ObjectChooser({ code: await example(name), probe: false }, { now: Date.now })
   t.after(() => chooser.settle())

@@ -1,4 +1,5 @@
-// How a gateway turns clients away under overload. The tests set the wait in the kernel's queue, and keep the admitted requests in flight.
+// How a gateway turns clients away under overload. The tests set the wait in the kernel's queue,
+// and keep the admitted requests in flight.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createSocket, Socket } from 'node:dgram'

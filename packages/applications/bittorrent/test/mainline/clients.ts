@@ -1,5 +1,5 @@
-// Clients for tests on real sockets: a raw one, and a node of another implementation. The latter gets an explicit bootstrap node, because
-// it would otherwise contact public routers.
+// Clients for tests on real sockets: a raw one, and a node of another implementation. The latter
+// gets an explicit bootstrap node, because it would otherwise contact public routers.
 import { createPublicKey, verify } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import type { EventEmitter } from 'node:events'

@@ -1,4 +1,5 @@
-// A gateway with proximity that has joined the rest of Mainline: it leads clients there, and finds their announcements there.
+// A gateway with proximity that has joined the rest of Mainline: it leads clients there, and finds
+// their announcements there.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NODE_BYTES } from '@halley/mainline'

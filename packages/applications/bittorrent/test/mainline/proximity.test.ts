@@ -1,4 +1,5 @@
-// How a node with proximity times its clients, and which peers it offers them. There are no sockets, and the test sets the clock.
+// How a node with proximity times its clients, and which peers it offers them. There are no
+// sockets, and the test sets the clock.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encode, readCompact } from '@halley/mainline'
@@ -40,7 +41,10 @@ async function exchange(
   return { pings, token: r.token as Buffer, peers }
 }
 
-/** A node at which 20 peers of each of three places have announced themselves: 10.0.0.x from 5 ms away, 10.0.1.x from 80 and 10.0.2.x from 160. */
+/**
+ * A node at which 20 peers of each of three places have announced themselves: 10.0.0.x from 5 ms
+ * away, 10.0.1.x from 80 and 10.0.2.x from 160.
+ */
 async function withSwarm(): Promise<Wired> {
   const wired = new Wired({ withProximity: true })
   for (const [place, ms] of [5, 80, 160].entries())

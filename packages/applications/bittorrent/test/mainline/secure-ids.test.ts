@@ -1,4 +1,5 @@
-// Nodes whose ids do not belong to their addresses (BEP 42), such as Transmission: they are known and named, but crowd out no secure node.
+// Nodes whose ids do not belong to their addresses (BEP 42), such as Transmission: they are known
+// and named, but crowd out no secure node.
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { test } from 'node:test'

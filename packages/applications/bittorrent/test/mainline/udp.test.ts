@@ -1,4 +1,5 @@
-// Gateways on real sockets of loopback, with clients of our own and nodes of another implementation.
+// Gateways on real sockets of loopback, with clients of our own and nodes of another
+// implementation.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { after, test } from 'node:test'

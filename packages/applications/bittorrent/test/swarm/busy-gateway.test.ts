@@ -1,4 +1,5 @@
-// The shortcuts of a busy gateway: deferred puts, and skipped gets. Its budgets never refill here, because the test's clock stands still.
+// The shortcuts of a busy gateway: deferred puts, and skipped gets. Its budgets never refill here,
+// because the test's clock stands still.
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'

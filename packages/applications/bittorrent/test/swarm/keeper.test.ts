@@ -1,4 +1,5 @@
-// Tests the swarm cache against a stub node: how often it reads, how it handles a busy node, and what it evicts.
+// Tests the swarm cache against a stub node: how often it reads, how it handles a busy node, and
+// what it evicts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError, type PutOptions, type Value } from 'halley'

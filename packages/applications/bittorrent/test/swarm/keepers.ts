@@ -1,4 +1,5 @@
-// What the tests of the tracker object share: a swarm, its peers, and a keeper at each node of a simulated network.
+// What the tests of the tracker object share: a swarm, its peers, and a keeper at each node of a
+// simulated network.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import type { Endpoint } from '@halley/mainline'

@@ -1,4 +1,5 @@
-// Changes that the ledger logs later or keeps through an outage, and the round-trip times in its tables.
+// Changes that the ledger logs later or keeps through an outage, and the round-trip times in its
+// tables.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'

@@ -1,4 +1,5 @@
-// The trackers' swarms and traffic, as gateways share them through their logs: with crashes, failed writes, wrong clocks and partitions.
+// The trackers' swarms and traffic, as gateways share them through their logs: with crashes, failed
+// writes, wrong clocks and partitions.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
@@ -276,7 +277,8 @@ test('traffic: only increases count, at whichever gateway and however often they
   const all = ['a', 'b', 'c'].map((id) => network.gateway(id))
   const [a, b] = all as [(typeof all)[0], (typeof all)[0]]
   const expect = async (uploaded: number, why: string) => {
-    // One round to see what was credited twice, one to take it back, and one to see that. The totals are right in each, and stay so.
+    // One round to see what was credited twice, one to take it back, and one to see that. The
+    // totals are right in each, and stay so.
     for (let round = 0; round < 4; round++) {
       await Promise.all(all.map(({ ledger }) => ledger.commit()))
       if (round === 3) network.now += 11_000

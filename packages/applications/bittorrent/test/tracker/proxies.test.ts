@@ -1,4 +1,5 @@
-// Who the client behind proxies is, and what the client and the operator are told if that is unknown.
+// Who the client behind proxies is, and what the client and the operator are told if that is
+// unknown.
 import assert from 'node:assert/strict'
 import type { IncomingHttpHeaders } from 'node:http'
 import { test } from 'node:test'

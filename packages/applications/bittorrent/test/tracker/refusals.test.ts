@@ -1,4 +1,5 @@
-// What clients and the operator are told when a request is limited or fails, and how clients are timed.
+// What clients and the operator are told when a request is limited or fails, and how clients are
+// timed.
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { syncBuiltinESMExports } from 'node:module'
@@ -181,7 +182,10 @@ test('a peer lives for one and a half intervals, and an outage shortens any inte
   })
 })
 
-/** Replaces TCP, so that no probe leaves the process. Each probe ends with the next of `replies`, after that many milliseconds. */
+/**
+ * Replaces TCP, so that no probe leaves the process. Each probe ends with the next of `replies`,
+ * after that many milliseconds.
+ */
 function probed(t: TestContext) {
   const world = {
     now: 0,

@@ -1,4 +1,5 @@
-// Both trackers on real sockets of loopback, over the table of swarms, or over tracker objects in a simulated network.
+// Both trackers on real sockets of loopback, over the table of swarms, or over tracker objects in a
+// simulated network.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
@@ -307,7 +308,8 @@ test('trackers: a client behind a trusted proxy has its own address', async (t) 
 
 test('trackers: a client that sends no Host, and closes its side after the request, gets its answer', async (t) => {
   const at = await tracked(t)
-  // The next round then has to wait, so that the end of the request arrives before the answer is ready.
+  // The next round then has to wait, so that the end of the request arrives before the answer is
+  // ready.
   await httpGet(at, announcePath(HASH, 7002))
   const socket = connect(Number(at.split(':')[1]), '127.0.0.1')
   socket.end(`GET ${announcePath(HASH, 7001)} HTTP/1.1\r\n\r\n`)

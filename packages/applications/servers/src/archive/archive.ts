@@ -1,5 +1,6 @@
-// Stores the content of files in a Halley network, split into pieces. Any node can read and write them. catalog.ts gives them names.
-// An upload is a string that says where a file's pieces are: `ID.BYTES.ALTERNATIVE_KEYS`, the last being how many extra keys a piece may have.
+// Stores the content of files in a Halley network, split into pieces. Any node can read and write
+// them. catalog.ts gives them names. An upload is a string that says where a file's pieces are:
+// `ID.BYTES.ALTERNATIVE_KEYS`, the last being how many extra keys a piece may have.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
@@ -8,7 +9,10 @@ import { isTransient, retried } from '../common/front-end.ts'
 
 /** Bytes per piece. A Halley value holds at most 1 MiB, including a little encoding overhead. */
 const PIECE = 1_047_552
-/** Concurrent requests for one file, and for all. A busy node accepts this many from one peer, and answers BUSY to more. */
+/**
+ * Concurrent requests for one file, and for all. A busy node accepts this many from one peer, and
+ * answers BUSY to more.
+ */
 const CONCURRENCY = 12
 /** If the nodes for a piece are full, up to this many alternative keys are tried. */
 const ALTERNATIVE_KEYS = 3
@@ -17,7 +21,10 @@ const LOOKUPS = 6
 
 export class Archive {
   readonly #node: Pick<HalleyNode, 'get' | 'set' | 'delete'>
-  /** The current limit of concurrent requests. It halves after each transient failure, and grows again slowly. */
+  /**
+   * The current limit of concurrent requests. It halves after each transient failure, and grows
+   * again slowly.
+   */
   #limit = CONCURRENCY
   #inFlight = 0
   readonly #waiting: (() => void)[] = []
@@ -60,7 +67,10 @@ export class Archive {
     await each(keys, (key) => this.#ask(() => this.#node.delete(key)))
   }
 
-  /** The bytes from `start` up to `end`, which is not included. Waits for the first, so that a client can still be told of an error. */
+  /**
+   * The bytes from `start` up to `end`, which is not included. Waits for the first, so that a
+   * client can still be told of an error.
+   */
   async read(upload: string, start = 0, end = sizeOf(upload)): Promise<Readable> {
     const readPiece = (at: number) => {
       let misses = 0
@@ -135,7 +145,10 @@ export function each<T, R>(items: readonly T[], act: (item: T) => Promise<R>): P
   return Readable.from(items).map(act, { concurrency: CONCURRENCY }).toArray()
 }
 
-/** Turns the error for a full disk into STORAGE_EXCEEDED. Retrying does not help then, but another key may map to other nodes. */
+/**
+ * Turns the error for a full disk into STORAGE_EXCEEDED. Retrying does not help then, but another
+ * key may map to other nodes.
+ */
 function asExceeded(error: HalleyError): never {
   const isFull = error.code === 'STORAGE_FAILED' && error.message.includes('no room')
   throw isFull ? new HalleyError('STORAGE_EXCEEDED', error.message) : error

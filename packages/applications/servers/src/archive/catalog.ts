@@ -1,5 +1,6 @@
-// The archive's catalog: maps the name of each file to its upload, which says where its content is (archive.ts). A file either belongs to a
-// restic repository, or is named by its hash. The catalog also deletes the uploads that no file needs.
+// The archive's catalog: maps the name of each file to its upload, which says where its content is
+// (archive.ts). A file either belongs to a restic repository, or is named by its hash. The catalog
+// also deletes the uploads that no file needs.
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
@@ -16,7 +17,10 @@ import type SharedFile from './shared-file.ts'
 const REPOSITORY = await readObject(new URL('./repository.ts', import.meta.url))
 const SHARED_FILE = await readObject(new URL('./shared-file.ts', import.meta.url))
 
-/** The errors after which the repository certainly lacks the upload, so that it can be deleted. After any other error, it may have been added. */
+/**
+ * The errors after which the repository certainly lacks the upload, so that it can be deleted.
+ * After any other error, it may have been added.
+ */
 const NOT_ADDED = /^(FILE_EXISTS|NOT_FOUND|NOT_OWNER|ROWS_FULL|STORAGE_EXCEEDED)$/
 
 /** A repository as one client sees it. Its methods throw NOT_FOUND and NOT_OWNER. */
@@ -36,7 +40,10 @@ export class Catalog {
     this.#files = new Instances(node, 'archive-file', SHARED_FILE)
   }
 
-  /** @param path the repository's: it ends with a slash, or is empty @param secret proves the owner (rest.ts) */
+  /**
+   * @param path the repository's: it ends with a slash, or is empty
+   * @param secret proves the owner (rest.ts)
+   */
   async open(path: string, secret: string) {
     const own = this.#repositories.of(`/${path}`)
     await this.#once(`${secret} ${path}`, () => moveFolders(this.#node, path, secret, own))

@@ -1,4 +1,5 @@
-// A restic repository: a row for each file, with the upload that holds its pieces. Only its owner can use it.
+// A restic repository: a row for each file, with the upload that holds its pieces. Only its owner
+// can use it.
 import { comet, Refusal } from 'halley-dht/object'
 
 /** By `TYPE/NAME`, or `config`. */
@@ -42,7 +43,9 @@ export default class Repository {
     return upload === undefined ? [] : [upload]
   }
 
-  /** Removes a page of files, and returns their uploads. Without files, it removes the repository. */
+  /**
+   * Removes a page of files, and returns their uploads. Without files, it removes the repository.
+   */
   clear(secret: string) {
     const page = this.list(secret, '').slice(0, PAGE / 5)
     if (page.length === 0) comet.deleteSelf()

@@ -1,6 +1,8 @@
-// The archive's HTTP front end: restic's REST protocol (https://restic.readthedocs.io, "REST Backend"), and plain files for curl and web
-// pages. A user is identified by the Authorization header, whatever that contains. What is stored without it belongs to everybody.
-// The `Archive` stores contents, and returns an upload for each: a string that says where its pieces are. The `Catalog` maps the names of files to uploads.
+// The archive's HTTP front end: restic's REST protocol (https://restic.readthedocs.io, "REST
+// Backend"), and plain files for curl and web pages. A user is identified by the Authorization
+// header, whatever that contains. What is stored without it belongs to everybody. The `Archive`
+// stores contents, and returns an upload for each: a string that says where its pieces are. The
+// `Catalog` maps the names of files to uploads.
 import { createHash, scrypt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -16,7 +18,10 @@ import { type Archive, sizeOf } from './archive.ts'
 import type { Catalog, OpenRepository } from './catalog.ts'
 
 const HASH = '[0-9a-f]{64}'
-/** `/REPOSITORY/`, which may be followed by `config`, `TYPE/` or `TYPE/HASH`. The groups are the repository, `config`, the type and the hash. */
+/**
+ * `/REPOSITORY/`, which may be followed by `config`, `TYPE/` or `TYPE/HASH`. The groups are the
+ * repository, `config`, the type and the hash.
+ */
 const REPOSITORY = new RegExp(
   `^/((?:[^/]+/)*?)(?:(config)|(data|index|keys|locks|snapshots)/(${HASH})?)?$`
 )
@@ -39,7 +44,10 @@ export const STATUSES = {
   STORAGE_EXCEEDED: 507
 }
 
-/** For each Authorization header, the secret that proves ownership of what was created with it. The slow hash hinders guessing. */
+/**
+ * For each Authorization header, the secret that proves ownership of what was created with it. The
+ * slow hash hinders guessing.
+ */
 const secrets = new LRUCache<string, Promise<Buffer>>({
   max: 1_000,
   memoMethod: (header) =>
@@ -75,14 +83,16 @@ export class Rest {
       return void response.end(await readFile(new URL('./index.html', import.meta.url)))
     }
     const [, hash] = FILE.exec(path) ?? []
-    // The list of users grants rights by prefix. A plain file is named by its hash, so it needs a grant without a prefix.
+    // The list of users grants rights by prefix. A plain file is named by its hash, so it needs a
+    // grant without a prefix.
     const guarded = method === 'PUT' || hash !== undefined ? '' : decode(path.slice(1))
     this.#access.check(headers, isRead ? 'read' : 'write', guarded)
     const authorization = this.#access.ownerOf(headers)
     const secret =
       authorization === undefined ? '' : (await secrets.memo(authorization)).toString('hex')
     if (method === 'PUT') return this.#store(response, secret, path)
-    // A repository may have the name of a type, such as `data`. Types are only listed, never created or deleted.
+    // A repository may have the name of a type, such as `data`. Types are only listed, never
+    // created or deleted.
     const isWhole = method !== 'GET' && path.endsWith('/')
     const [, repository, config, type = config, name = config] =
       (isWhole ? DIRECTORY : REPOSITORY).exec(path) ?? []
@@ -138,8 +148,8 @@ export class Rest {
   }
 
   /**
-   * A file that exists is accepted again if it has the same bytes. A client that got no response retries, and at a machine that only appends
-   * it cannot delete the file first.
+   * A file that exists is accepted again if it has the same bytes. A client that got no response
+   * retries, and at a machine that only appends it cannot delete the file first.
    */
   async #add(
     response: ServerResponse,

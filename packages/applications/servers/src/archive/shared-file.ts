@@ -1,4 +1,5 @@
-// A file that is named by its hash. It has a row for each user who has stored it, and stays until the last of them deletes it.
+// A file that is named by its hash. It has a row for each user who has stored it, and stays until
+// the last of them deletes it.
 import { comet, Refusal } from 'halley-dht/object'
 
 export default class SharedFile {
@@ -15,7 +16,10 @@ export default class SharedFile {
     return this.upload
   }
 
-  /** Returns the uploads that are no longer needed. @param hadFolder this user had the file in a folder */
+  /**
+   * Returns the uploads that are no longer needed.
+   * @param hadFolder this user had the file in a folder
+   */
   release(secret: string, hadFolder: boolean) {
     if (!comet.rows.get(comet.hash(secret)) && hadFolder) return []
     if (this.upload === undefined) throw new Refusal('NOT_FOUND', 'there is no such file')

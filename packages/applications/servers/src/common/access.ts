@@ -1,10 +1,13 @@
-// Who may use an application. The operator lists that in the file of --users; without one, everybody may do everything.
+// Who may use an application. The operator lists that in the file of --users; without one,
+// everybody may do everything.
 //
 //   write ann:PASSWORD          `write` includes `read`
 //   write:bob/ bob:PASSWORD     only the names that begin with this: repositories, topics and so on
 //   read *                      everybody, also without a password
-//   push *                      only to publish to the topics of UnifiedPush, which `write` includes too
-//   first ann:PASSWORD          her password has changed. What she owns stays tied to this one, with which nobody logs in any more
+//   push *                      only to publish to the topics of UnifiedPush, which `write`
+//                               includes too
+//   first ann:PASSWORD          her password has changed. What she owns stays tied to this one,
+//                               with which nobody logs in any more
 import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
@@ -64,7 +67,11 @@ export class Access {
     for (const review of this.#reviews) review()
   }
 
-  /** Aborts something that outlasts its request, such as a stream, as soon as the list no longer allows it. @param check throws if it is not allowed */
+  /**
+   * Aborts something that outlasts its request, such as a stream, as soon as the list no longer
+   * allows it.
+   * @param check throws if it is not allowed
+   */
   abortUnless(check: () => void, lasting: AbortController): void {
     if (lasting.signal.aborted) return
     const review = () => {
@@ -101,7 +108,8 @@ export class Access {
   }
 
   /**
-   * The credentials from which the key to a client's repositories and names is derived: its own, or else its user's first ones.
+   * The credentials from which the key to a client's repositories and names is derived: its own, or
+   * else its user's first ones.
    * @throws HttpError 401 for a password that was replaced, even where everybody may write
    */
   ownerOf({ authorization }: IncomingMessage['headers']): string | undefined {
@@ -124,7 +132,10 @@ function textOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes)
 }
 
-/** Compares passwords by their hashes, so that the time of the comparison reveals nothing about them. */
+/**
+ * Compares passwords by their hashes, so that the time of the comparison reveals nothing about
+ * them.
+ */
 function isSame(given: string, listed: string | undefined): boolean {
   return listed !== undefined && hash('sha256', given) === hash('sha256', listed)
 }

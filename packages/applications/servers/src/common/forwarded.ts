@@ -1,8 +1,10 @@
-// Finds out who has sent a request, and to which URL. Behind a reverse proxy the connection tells neither, and the proxy says so in headers.
-// Any client can send these too, so an address is taken only from the proxies that the operator has listed with `--http-proxy`.
+// Finds out who has sent a request, and to which URL. Behind a reverse proxy the connection tells
+// neither, and the proxy says so in headers. Any client can send these too, so an address is taken
+// only from the proxies that the operator has listed with `--http-proxy`.
 //
-// A client that lies about the protocol or the host only spoils its own links, as it can with `Host`. So unless the operator has listed
-// proxies, or the connection itself has TLS, these two are taken from anybody.
+// A client that lies about the protocol or the host only spoils its own links, as it can with
+// `Host`. So unless the operator has listed proxies, or the connection itself has TLS, these two
+// are taken from anybody.
 import type { IncomingMessage } from 'node:http'
 import {
   clientBehind,
@@ -24,7 +26,10 @@ export function proxiesOf(listed: readonly string[]): IsProxy | undefined {
   )
 }
 
-/** The client's address. Undefined if the connection is gone, or a listed proxy has written something other than an address. */
+/**
+ * The client's address. Undefined if the connection is gone, or a listed proxy has written
+ * something other than an address.
+ */
 export function clientOf(request: Proxied): string | undefined {
   return clientBehind(
     (address) => isListed(request, address),
@@ -33,12 +38,18 @@ export function clientOf(request: Proxied): string | undefined {
   )
 }
 
-/** Whether the request says that it has come through a proxy that is not listed. `clientOf` then returns that proxy. */
+/**
+ * Whether the request says that it has come through a proxy that is not listed. `clientOf` then
+ * returns that proxy.
+ */
 export function isFromUnlistedProxy(request: Proxied): boolean {
   return hopsOf(request.headers).length > 0 && !isListed(request, request.socket.remoteAddress)
 }
 
-/** The `X-Forwarded-For` with which a request is passed on. It names the client also if a listed proxy has used another header for it. */
+/**
+ * The `X-Forwarded-For` with which a request is passed on. It names the client also if a listed
+ * proxy has used another header for it.
+ */
 export function forwardedFor(request: Proxied): string {
   const { headers, socket } = request
   const before =
@@ -70,7 +81,10 @@ export function unmapped(address = 'unknown'): string {
   return address.replace(/^::ffff:(?=[\d.]+$)/i, '')
 }
 
-/** The protocol or the host as the proxy nearest to the client reports it. Undefined if there is no such header, or it is not trusted. */
+/**
+ * The protocol or the host as the proxy nearest to the client reports it. Undefined if there is no
+ * such header, or it is not trusted.
+ */
 function saidBy(request: Proxied, name: 'proto' | 'host'): string | undefined {
   const { headers, socket, proxies } = request
   const said = headers[`x-forwarded-${name}`] ?? forwardedParameters(headers, name)[0]

@@ -1,5 +1,5 @@
-// Code shared by the example applications' front ends: addresses, instances of classes, and retries for transient errors. http.ts has what
-// their servers share, and serving.ts starts and stops them.
+// Code shared by the example applications' front ends: addresses, instances of classes, and retries
+// for transient errors. http.ts has what their servers share, and serving.ts starts and stops them.
 import { hash, randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -23,11 +23,15 @@ const READY_WITHIN_MS = 20_000
 const ATTEMPTS = 15
 const FIRST_PAUSE_MS = 200
 const LONGEST_PAUSE_MS = 4_000
-/** A retry at the same node cannot help after these errors: the node stops, the handler has run, or the client has had its share. */
+/**
+ * A retry at the same node cannot help after these errors: the node stops, the handler has run, or
+ * the client has had its share.
+ */
 const FINAL_HERE = ['STOPPING', 'CLOSED', 'NO_REPLY', 'TOO_MANY_INSTANCES']
 
 /**
- * Passes a value to an object's onUpdate, retrying transient errors. Creates the object first if it does not exist.
+ * Passes a value to an object's onUpdate, retrying transient errors. Creates the object first if it
+ * does not exist.
  * @returns the object's answer
  */
 export function update<T>(
@@ -99,8 +103,9 @@ export class Instances<T> {
 }
 
 /**
- * On an open network only the node that first deployed a class may deploy it again. The other front ends use
- * its class if that has their code. Other code may be a stranger's, and calls would give it the users' secrets.
+ * On an open network only the node that first deployed a class may deploy it again. The other front
+ * ends use its class if that has their code. Other code may be a stranger's, and calls would give
+ * it the users' secrets.
  */
 async function deployOrShare({ classes }: ClassNode, name: string, code: string): Promise<void> {
   try {
@@ -123,7 +128,9 @@ async function deployOrShare({ classes }: ClassNode, name: string, code: string)
 /** Keys that `oncePerKey` remembers. */
 const REMEMBERED = 10_000
 
-/** Returns a function that runs a task unless one with its key is running, or has succeeded lately. */
+/**
+ * Returns a function that runs a task unless one with its key is running, or has succeeded lately.
+ */
 export function oncePerKey(): (key: string, task: () => Promise<unknown>) => Promise<void> {
   const runs = new Map<string, Promise<unknown>>()
   return async (key, task) => {
@@ -144,7 +151,10 @@ export async function addressOf(text: string) {
   return { ...(await lookup(host).catch((error) => fail(error))), port: Number(port) }
 }
 
-/** The addresses at which others reach a server, the best first. For a wildcard address, these are the machine's IPv4 addresses, with loopback last. */
+/**
+ * The addresses at which others reach a server, the best first. For a wildcard address, these are
+ * the machine's IPv4 addresses, with loopback last.
+ */
 export function ownAddresses(address: string): string[] {
   if (address !== '::' && address !== '0.0.0.0') return [address]
   const all = machineAddresses()
@@ -152,7 +162,10 @@ export function ownAddresses(address: string): string[] {
   return [...outer.map((one) => one.address), '127.0.0.1']
 }
 
-/** Waits for the node to become ready, because most clients retry only a few times. @returns why it is still not ready, if so */
+/**
+ * Waits for the node to become ready, because most clients retry only a few times.
+ * @returns why it is still not ready, if so
+ */
 export async function notReadyReasons(node: HalleyNode): Promise<readonly string[]> {
   for (let waited = 0; ; waited += READY_MS) {
     const { reasons } = node.readiness()

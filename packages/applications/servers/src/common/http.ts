@@ -1,17 +1,24 @@
-// What the applications' HTTP servers have in common: pipelining, logins, bodies of limited size, ranges, and errors.
+// What the applications' HTTP servers have in common: pipelining, logins, bodies of limited size,
+// ranges, and errors.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HalleyError } from 'halley-dht'
 
-/** A header for streamed responses. Without it, nginx holds events back until its buffer is full. */
+/**
+ * A header for streamed responses. Without it, nginx holds events back until its buffer is full.
+ */
 export const UNBUFFERED = { 'x-accel-buffering': 'no' }
 
-/** A connection is not read while this many pipelined requests wait on it. Those that have come with the same read are still added. */
+/**
+ * A connection is not read while this many pipelined requests wait on it. Those that have come with
+ * the same read are still added.
+ */
 const PIPELINED = 1_024
 
 /**
- * Serves the requests of a connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them all
- * at once, and keep what each has fetched until the client has read the earlier responses.
+ * Serves the requests of a connection one at a time. A client may pipeline many (RFC 9112, section
+ * 9.3.2). Node.js would start them all at once, and keep what each has fetched until the client has
+ * read the earlier responses.
  */
 export function inOrder(serve: RequestListener): RequestListener {
   const backlogs = new WeakMap<Socket, Backlog>()
@@ -37,7 +44,8 @@ class Backlog {
 
   constructor(socket: Socket) {
     this.#socket = socket
-    // Node.js resumes the socket after each request that it has parsed, and whenever a body is read.
+    // Node.js resumes the socket after each request that it has parsed, and whenever a body is
+    // read.
     socket.on('resume', () => {
       if (this.#waiting >= PIPELINED) socket.pause()
     })
@@ -66,7 +74,10 @@ export class HttpError extends Error {
   }
 }
 
-/** Answers with the text of an error. @param statuses for Halley's error codes; any other is logged, and answered with 503 */
+/**
+ * Answers with the text of an error.
+ * @param statuses for Halley's error codes; any other is logged, and answered with 503
+ */
 export function sendError(
   response: ServerResponse,
   error: Error,
@@ -103,7 +114,10 @@ export function loginOf(authorization = ''): [user: string, password: string] {
   return [user, password]
 }
 
-/** The chunks of a request's body. @throws HttpError 413, at once if the request announces too many bytes */
+/**
+ * The chunks of a request's body.
+ * @throws HttpError 413, at once if the request announces too many bytes
+ */
 export function bodyOf(
   request: IncomingMessage,
   largest: number
@@ -121,7 +135,10 @@ export function bodyOf(
   })()
 }
 
-/** The bytes that a `Range` header asks for, without `end`. Undefined if everything is sent, as it is for several ranges. */
+/**
+ * The bytes that a `Range` header asks for, without `end`. Undefined if everything is sent, as it
+ * is for several ranges.
+ */
 export function rangeOf(range: string | undefined, size: number) {
   const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(range ?? '') ?? []
   if (first + last === '' || (last !== '' && Number(first) > Number(last))) return undefined

@@ -20,7 +20,10 @@ export type Values<T extends Parsed> = ReturnType<typeof parseArgs<{ options: T 
 /** What an application gets: the values of its own options, and the list of users. */
 type Given<T extends Options> = Values<T> & { readonly access: Access }
 
-/** Makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the program says that it serves. */
+/**
+ * Makes the server answer requests. The signal is aborted when the program stops. What it returns
+ * is awaited before the program says that it serves.
+ */
 type Attach<T extends Options> = (
   node: HalleyNode,
   server: Server,
@@ -49,7 +52,10 @@ export interface Listening {
   readonly given: Values<Options>
   /** Addresses and ranges of the proxies in front of the application. */
   readonly proxies?: readonly string[] | undefined
-  /** The paths of the list of users (access.ts) and, below, of the TLS files. All are read again when they change. */
+  /**
+   * The paths of the list of users (access.ts) and, below, of the TLS files. All are read again
+   * when they change.
+   */
   readonly users?: string | undefined
   readonly tls?: { readonly cert: string; readonly key: string } | undefined
   readonly warn: (text: string) => void
@@ -57,21 +63,30 @@ export interface Listening {
 
 /** The idle timeout of a client. */
 const SILENCE_MS = 600_000
-/** Clients in Go, such as restic, close an idle connection after 90 s. A server that does so first may race with their next request. */
+/**
+ * Clients in Go, such as restic, close an idle connection after 90 s. A server that does so first
+ * may race with their next request.
+ */
 const IDLE_MS = 120_000
 /** The grace period for open requests at shutdown. */
 const STOP_MS = 10_000
 /** How often files are checked for changes. */
 const WATCH_MS = 1_000
 
-/** Resolves when the application serves. @throws Error if a file is wrong, or the address is taken */
+/**
+ * Resolves when the application serves.
+ * @throws Error if a file is wrong, or the address is taken
+ */
 export async function listen(
   application: Application,
   node: HalleyNode,
   { host, port, given, proxies = [], users, tls, warn }: Listening
 ): Promise<{ readonly url: string; stop(): Promise<void> }> {
   const stopping = new AbortController()
-  /** Loads the files now, and again whenever one changes. A change that cannot be loaded leaves everything as it was. */
+  /**
+   * Loads the files now, and again whenever one changes. A change that cannot be loaded leaves
+   * everything as it was.
+   */
   const follow = (files: readonly string[], load: () => void): void => {
     const attempt = (failed: (text: string) => void) => {
       try {

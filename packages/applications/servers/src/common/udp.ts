@@ -1,4 +1,5 @@
-// The UDP ports of the servers. Whatever they send to a client leaves from the address that the client has asked.
+// The UDP ports of the servers. Whatever they send to a client leaves from the address that the
+// client has asked.
 import { listenUdp, type UdpListener, type UdpReceiver } from '@halley/network/udp'
 
 /** @param signal closes the port */

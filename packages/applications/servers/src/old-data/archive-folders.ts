@@ -1,6 +1,7 @@
-// Migrates the archive's restic repositories from the format of earlier versions of this application. Those had no rows, and spread a
-// repository over 321 always-writable objects, called folders. A repository moves into rows (repository.ts) when its owner first uses it.
-// A plain file, which is named by its hash, stays in its folder until its owner deletes it.
+// Migrates the archive's restic repositories from the format of earlier versions of this
+// application. Those had no rows, and spread a repository over 321 always-writable objects, called
+// folders. A repository moves into rows (repository.ts) when its owner first uses it. A plain file,
+// which is named by its hash, stays in its folder until its owner deletes it.
 import { createHash } from 'node:crypto'
 import { HalleyError, type HalleyNode, type Remote } from 'halley-dht'
 import { each } from '../archive/archive.ts'
@@ -18,7 +19,10 @@ const SHARDS = [
   ...['index', 'keys', 'locks', 'snapshots'].flatMap((type) => DIGITS.map((digit) => [type, digit]))
 ]
 
-/** Moves a repository into rows. Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
+/**
+ * Moves a repository into rows. Any number of machines may do this at once, and any may stop
+ * halfway: the root folder stays until the rows are complete.
+ */
 export async function moveFolders(
   node: FolderNode,
   path: string,
@@ -46,7 +50,10 @@ export async function findInFolder(node: FolderNode, hash: string): Promise<stri
   return (await valueAt<Folder>(node, `archive/file/${hash}`))?.files[hash]
 }
 
-/** Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer needed. */
+/**
+ * Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer
+ * needed.
+ */
 export async function releaseFolder(
   node: FolderNode,
   hash: string,

@@ -1,6 +1,7 @@
-// Migrates topics from the format of earlier versions of this application. Those had no rows: an always-writable object held a topic's
-// latest messages, and older ones were in separate values, called shelves. The messages move into rows (topic.ts) when a machine first
-// uses the topic. The old values expire by themselves.
+// Migrates topics from the format of earlier versions of this application. Those had no rows: an
+// always-writable object held a topic's latest messages, and older ones were in separate values,
+// called shelves. The messages move into rows (topic.ts) when a machine first uses the topic. The
+// old values expire by themselves.
 import type { HalleyNode, Remote } from 'halley-dht'
 import { retried, valueAt } from '../common/front-end.ts'
 import type Topic from '../topics/topic.ts'
@@ -13,11 +14,15 @@ interface Shelf {
   readonly entries: readonly Entry[]
   /** Keys of the shelves before it. */
   readonly shelves: readonly string[]
-  /** The scheduled messages, only in the topic's own object. `drawn` is the random suffix of the id. */
+  /**
+   * The scheduled messages, only in the topic's own object. `drawn` is the random suffix of the id.
+   */
   readonly later?: readonly { readonly at: number; readonly drawn: string; readonly name: string }[]
 }
 
-/** Moves a topic into rows. Any number of machines may do this at once, and any may stop halfway. */
+/**
+ * Moves a topic into rows. Any number of machines may do this at once, and any may stop halfway.
+ */
 export async function moveShelves(node: ShelfNode, name: string, to: Remote<Topic>): Promise<void> {
   const key = `topics/topic/${name}`
   const old = await valueAt<Shelf>(node, key)
@@ -37,7 +42,8 @@ export async function moveShelves(node: ShelfNode, name: string, to: Remote<Topi
     await adopt({ id: at.toString(36).padStart(8, '0') + drawn, text: '' }, name)
   // Without an entry, this marks the move as complete.
   await to.adopt()
-  // Cancels the scheduled messages in the old object, which would otherwise publish them too, and live for days.
+  // Cancels the scheduled messages in the old object, which would otherwise publish them too, and
+  // live for days.
   for (const { name: cancel } of old.later ?? [])
     await retried(() => node.put(key, { value: { cancel, later: [] }, update: true }))
 }

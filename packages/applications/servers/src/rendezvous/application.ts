@@ -1,4 +1,5 @@
-// The entry point of `halley serve rendezvous`, which passes webhooks and datagrams to whoever listens to a name: its node's defaults and its HTTP handler.
+// The entry point of `halley serve rendezvous`, which passes webhooks and datagrams to whoever
+// listens to a name: its node's defaults and its HTTP handler.
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { inOrder, sendError } from '../common/http.ts'

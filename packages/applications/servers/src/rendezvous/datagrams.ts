@@ -1,8 +1,11 @@
-// The listener's side of UDP in the application `rendezvous`. It delivers the packets that arrive for a name to an unmodified local program,
-// from one socket for each caller, and forwards the program's answers. ports.ts is the caller's side, and links.ts the direct path between them.
+// The listener's side of UDP in the application `rendezvous`. It delivers the packets that arrive
+// for a name to an unmodified local program, from one socket for each caller, and forwards the
+// program's answers. ports.ts is the caller's side, and links.ts the direct path between them.
 //
-// Without that path, packets travel through the name's object, a trigger: `cast` sends it a datagram, and `signal` a packet without data. A packet with a
-// content `type` is the body of a request. An `offer` has the addresses and the key of one end of a link. A session is one caller's exchange with the program.
+// Without that path, packets travel through the name's object, a trigger: `cast` sends it a
+// datagram, and `signal` a packet without data. A packet with a content `type` is the body of a
+// request. An `offer` has the addresses and the key of one end of a link. A session is one caller's
+// exchange with the program.
 
 import { randomUUID } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
@@ -15,7 +18,9 @@ import type { Triggers } from './triggers.ts'
 
 /** The ports of callers to which one listener keeps links. */
 const CALLERS = 1_000
-/** A datagram that begins so many sessions within a second is assumed to be in a forwarding loop. */
+/**
+ * A datagram that begins so many sessions within a second is assumed to be in a forwarding loop.
+ */
 const REPETITIONS = 50
 
 export class Datagrams {
@@ -45,7 +50,10 @@ export class Datagrams {
       this.#sessions.endAll(listener)
     })
 
-    /** Passes a datagram to the program. `from` is the name for answers, `id` the session, and `caller` the id of the caller's link. */
+    /**
+     * Passes a datagram to the program. `from` is the name for answers, `id` the session, and
+     * `caller` the id of the caller's link.
+     */
     const give = (data: Uint8Array, from?: string, id = '', caller = '') => {
       const key = `${listener} ${from} ${id}`
       if (!this.#sessions.has(key) && this.#isRepeated(data, program)) return
@@ -69,7 +77,8 @@ export class Datagrams {
       if (signal.aborted) return
       // The sender of a request waits for a receipt, not for the program's answer.
       if (type !== undefined) return give(data)
-      // A packet with an id, or without an offer, is a datagram. Any other only offers a direct link, which the rest of this function sets up.
+      // A packet with an id, or without an offer, is a datagram. Any other only offers a direct
+      // link, which the rest of this function sets up.
       if (offer === undefined || id !== undefined) return give(data, from, id, offer?.id)
       const receive = (body: Buffer) =>
         give(body.subarray(ID_BYTES), from, body.toString('hex', 0, ID_BYTES), offer.id)
@@ -90,7 +99,10 @@ export class Datagrams {
   }
 }
 
-/** A socket from which to send to a program. Its buffer takes the answers that arrive while the process is busy. */
+/**
+ * A socket from which to send to a program. Its buffer takes the answers that arrive while the
+ * process is busy.
+ */
 function socketFor(address: string, signal: AbortSignal): Socket {
   const socket = createSocket({
     type: isIPv6(address) ? 'udp6' : 'udp4',

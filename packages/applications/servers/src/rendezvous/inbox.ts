@@ -1,5 +1,6 @@
-// The rendezvous name at which this machine gets all its answers: receipts for webhooks (webhooks.ts), and datagrams for its ports (ports.ts).
-// The name and its password are random, so only this process can listen to it.
+// The rendezvous name at which this machine gets all its answers: receipts for webhooks
+// (webhooks.ts), and datagrams for its ports (ports.ts). The name and its password are random, so
+// only this process can listen to it.
 import { randomBytes } from 'node:crypto'
 import type { Packet } from './trigger.aso.ts'
 import { REPLIES, type Triggers } from './triggers.ts'

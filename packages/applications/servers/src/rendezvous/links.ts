@@ -1,13 +1,15 @@
-// Direct UDP paths between the machines of the application `rendezvous`, so that datagrams need not pass through a name's object
-// (trigger.aso.ts). The two ends of a link exchange offers, which hold their addresses and a key, through the object. Each then sends
-// greetings to the offered addresses, which succeeds if one end can reach the other. Otherwise both register at a relay (relays.ts), and
-// greet each other there. A path lasts while the offers continue.
+// Direct UDP paths between the machines of the application `rendezvous`, so that datagrams need not
+// pass through a name's object (trigger.aso.ts). The two ends of a link exchange offers, which hold
+// their addresses and a key, through the object. Each then sends greetings to the offered
+// addresses, which succeeds if one end can reach the other. Otherwise both register at a relay
+// (relays.ts), and greet each other there. A path lasts while the offers continue.
 //
-// A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and body under AES-GCM with the offer's key.
-// A caller's end or a relay's draws that key. An end that takes up its offer is constructed with the same key, so one key serves both directions.
+// A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and
+// body under AES-GCM with the offer's key. A caller's end or a relay's draws that key. An end that
+// takes up its offer is constructed with the same key, so one key serves both directions.
 //
-// A datagram that would not fit the narrowest path travels in parts, because many paths drop IP fragments. Its parts have consecutive
-// counters, and begin with their index and their number.
+// A datagram that would not fit the narrowest path travels in parts, because many paths drop IP
+// fragments. Its parts have consecutive counters, and begin with their index and their number.
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { UdpListener } from '@halley/network/udp'
@@ -30,13 +32,22 @@ interface Path extends Address {
 
 /** A path is given up after so long without a greeting. */
 export const ALIVE_MS = 3_000
-/** Addresses in one offer. The writer of an offer can name any address, so greetings have to be few and small. */
+/**
+ * Addresses in one offer. The writer of an offer can name any address, so greetings have to be few
+ * and small.
+ */
 const ADDRESSES = 4
 /** Bytes of an id, of a frame's header, and of the AES-GCM tag. */
 const [ID, HEAD, TAG] = [6, 18, 16]
-/** The kinds of frame. The first three are the greetings of a handshake, after which each end knows that the other one hears it. */
+/**
+ * The kinds of frame. The first three are the greetings of a handshake, after which each end knows
+ * that the other one hears it.
+ */
 const [HELLO, WELCOME, THANKS, DATA, PART] = [0, 1, 2, 3, 4]
-/** The body of a greeting. Without it, an end of the previous release would not send datagrams in parts. */
+/**
+ * The body of a greeting. Without it, an end of the previous release would not send datagrams in
+ * parts.
+ */
 const TAKES_PARTS = Uint8Array.of(1)
 
 /** Every path of IPv6 carries 1,280 bytes, of which the headers of IP and UDP take 48. */
@@ -46,20 +57,32 @@ const BODY_BYTES = FRAME_BYTES - HEAD - TAG - 1
 const PART_BYTES = BODY_BYTES - 2
 const MAX_PARTS = Math.ceil((ID_BYTES + LARGEST) / PART_BYTES)
 
-/** The parts that have arrived of the latest incomplete datagrams, of all links. They take at most 5 MB. */
+/**
+ * The parts that have arrived of the latest incomplete datagrams, of all links. They take at most
+ * 5 MB.
+ */
 const incomplete = new LRUCache<string, Map<number, Buffer>>({ max: 256 })
 
-/** The frame counter, which is part of the nonce. All ends share it, because an end that returns to a relay uses the same id and key again. */
+/**
+ * The frame counter, which is part of the nonce. All ends share it, because an end that returns to
+ * a relay uses the same id and key again.
+ */
 let counter = 0
 
-/** The socket that all links of this machine share. It hands each frame to the end whose id is the receiver's. */
+/**
+ * The socket that all links of this machine share. It hands each frame to the end whose id is the
+ * receiver's.
+ */
 export class Links {
   readonly ends = new Map<string, Link>()
   /** Gets the frames that are for no end at this machine. */
   forward = (_frame: Buffer, _from: Address): void => {}
   #socket!: UdpListener
 
-  /** Takes the port of the HTTP server, which an operator can open in a firewall, or any other if that is taken. */
+  /**
+   * Takes the port of the HTTP server, which an operator can open in a firewall, or any other if
+   * that is taken.
+   */
   async bind({ address, port }: Address, stopping: AbortSignal): Promise<void> {
     const serve = (port: number) =>
       serveUdp({ address, port }, (frame, from) => this.receive(frame, from), stopping)
@@ -82,7 +105,10 @@ export class Links {
   }
 }
 
-/** One end of a link. A caller's end (ports.ts) has a path to each listener of its name, and a relay's end to each end that has registered. */
+/**
+ * One end of a link. A caller's end (ports.ts) has a path to each listener of its name, and a
+ * relay's end to each end that has registered.
+ */
 export class Link {
   readonly #id: string
   readonly #links: Links
@@ -93,7 +119,9 @@ export class Link {
   /** The registration is a link to the relay under the id of this end. */
   #relay: { readonly offer: Offer; readonly registration: Link } | undefined
 
-  /** @param id given only if this link is another end's registration at a relay: the id of that end */
+  /**
+   * @param id given only if this link is another end's registration at a relay: the id of that end
+   */
   constructor(
     links: Links,
     receive: (body: Buffer) => void,
@@ -107,7 +135,10 @@ export class Link {
     if (id === undefined) links.ends.set(this.#id, this)
   }
 
-  /** The offer with which other ends can reach this one. It names the relay once the relay has answered. */
+  /**
+   * The offer with which other ends can reach this one. It names the relay once the relay has
+   * answered.
+   */
   offer(): Offer {
     const relay = this.#relayAddress && this.#relay?.offer
     return { id: this.#id, key: this.#key, ...this.#links.reach, ...(relay && { relay }) }
@@ -123,7 +154,10 @@ export class Link {
     for (const [id, { until }] of this.#paths) if (until < performance.now()) this.#paths.delete(id)
   }
 
-  /** Begins a handshake with the end that made the offer: on the path to it, or without one at each offered address and at the relay. */
+  /**
+   * Begins a handshake with the end that made the offer: on the path to it, or without one at each
+   * offered address and at the relay.
+   */
   greet({ id, addresses, port }: Offer): void {
     const path = this.reached > 0 ? this.#paths.get(id) : undefined
     const offered = addresses
@@ -139,7 +173,10 @@ export class Link {
     return this.reached < ends || this.#paths.values().some((path) => isSame(path, relay))
   }
 
-  /** Registers at the relay that made this offer, or renews the registration. Without an offer, the registration lapses. */
+  /**
+   * Registers at the relay that made this offer, or renews the registration. Without an offer, the
+   * registration lapses.
+   */
   register(offer: Offer | undefined): void {
     if (offer?.id !== this.#relay?.offer.id)
       this.#relay = offer && {
@@ -149,7 +186,10 @@ export class Link {
     this.#relay?.registration.greet(this.#relay.offer)
   }
 
-  /** At a relay: the address to forward a frame to. Undefined unless both its ends have registered, and it came from its sender's address. */
+  /**
+   * At a relay: the address to forward a frame to. Undefined unless both its ends have registered,
+   * and it came from its sender's address.
+   */
   routeOf(frame: Buffer, from: Address): Address | undefined {
     const sender = this.#paths.get(frame.toString('hex', ID, 2 * ID))
     return isSame(from, sender) ? this.#paths.get(frame.toString('hex', 0, ID)) : undefined
@@ -190,7 +230,10 @@ export class Link {
     this.#receive(Buffer.concat(inOrder.map(([, part]) => part)))
   }
 
-  /** Handles a received frame. One that this link's key cannot authenticate goes to the registration at the relay, if any, or is dropped. */
+  /**
+   * Handles a received frame. One that this link's key cannot authenticate goes to the registration
+   * at the relay, if any, or is dropped.
+   */
   take(frame: Buffer, from: Address): void {
     let text: Buffer
     try {

@@ -1,8 +1,10 @@
-// The caller's side of UDP in the application `rendezvous`. It opens a port, forwards what unmodified programs send there to the listeners of a
-// name, and returns the answers. Datagrams take a direct link if there is one (links.ts), and otherwise pass through the name's object.
+// The caller's side of UDP in the application `rendezvous`. It opens a port, forwards what
+// unmodified programs send there to the listeners of a name, and returns the answers. Datagrams
+// take a direct link if there is one (links.ts), and otherwise pass through the name's object.
 //
-// `triggers` sends packets to a name's object. The answers come to the `inbox`, which is this machine's own name, and repeat the id of an offer or of a
-// session. An offer has the addresses and the key for a link. A session is the exchange with one program that sends to the port.
+// `triggers` sends packets to a name's object. The answers come to the `inbox`, which is this
+// machine's own name, and repeat the id of an offer or of a session. An offer has the addresses and
+// the key for a link. A session is the exchange with one program that sends to the port.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { UdpReceiver } from '@halley/network/udp'
@@ -95,7 +97,8 @@ export class Ports {
     })
     // The number of consecutive rounds in which some listener had no direct path.
     let lacking = 0
-    // Each round sends the offer to the name. The response says how many listen, or that the name was removed since the port opened.
+    // Each round sends the offer to the name. The response says how many listen, or that the name
+    // was removed since the port opened.
     const round = async () => {
       lacking = link.needsRelay(listeners) ? lacking + 1 : 0
       link.register(
@@ -113,7 +116,10 @@ export class Ports {
     return socket.local.port
   }
 
-  /** Closes the ports of a name: all, or one that somebody has opened. @returns whether there was any */
+  /**
+   * Closes the ports of a name: all, or one that somebody has opened.
+   * @returns whether there was any
+   */
   close(name: string, only?: { readonly opener: string; readonly port: number }): boolean {
     const chosen = [...this.#open].filter(
       ([, open]) =>

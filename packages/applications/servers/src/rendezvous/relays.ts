@@ -1,5 +1,7 @@
-// Relays for the UDP links (links.ts) whose ends cannot reach each other. Each machine that can be dialled listens to one rendezvous name, and
-// answers whoever asks there with an offer of its addresses. Both ends of a link register with it, and it forwards their frames, which it cannot read.
+// Relays for the UDP links (links.ts) whose ends cannot reach each other. Each machine that can be
+// dialled listens to one rendezvous name, and answers whoever asks there with an offer of its
+// addresses. Both ends of a link register with it, and it forwards their frames, which it cannot
+// read.
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import type { Inbox } from './inbox.ts'
@@ -38,14 +40,18 @@ export class Relays {
     return undefined
   }
 
-  /** Acts as a relay whenever the Halley node is one (`--relay`). It has a byte limit of its own, of the same size as the node's (`--relay-bytes`). */
+  /**
+   * Acts as a relay whenever the Halley node is one (`--relay`). It has a byte limit of its own, of
+   * the same size as the node's (`--relay-bytes`).
+   */
   async serve(
     node: Pick<HalleyNode, 'status'>,
     links: Links,
     stopping: AbortSignal
   ): Promise<void> {
     const link = new Link(links, () => {})
-    // The bytes that are left in this second, when the next second begins, and until when no drop is logged.
+    // The bytes that are left in this second, when the next second begins, and until when no drop
+    // is logged.
     let [bytes, renewAt, quietUntil] = [0, 0, 0]
     links.forward = (frame, from) => {
       const to = link.routeOf(frame, from)

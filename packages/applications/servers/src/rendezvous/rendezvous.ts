@@ -1,4 +1,5 @@
-// The rendezvous HTTP front end. Anybody can send to a name, and the packet reaches whoever listens to it, wherever they currently are.
+// The rendezvous HTTP front end. Anybody can send to a name, and the packet reaches whoever listens
+// to it, wherever they currently are.
 //
 //   Triggers   sends to names and listens to them; each name is an object    Inbox       the name at which this machine gets its answers
 //   Webhooks   passes HTTP requests on; listeners `confirm` each delivery    Links       direct UDP paths, which bypass the name's object
@@ -34,7 +35,10 @@ export class Rendezvous {
   readonly #webhooks: Webhooks
   readonly #access: Access
   readonly #stopping: AbortSignal
-  /** The controller that stops each forwarding to a program, and the hash of the password that began it. */
+  /**
+   * The controller that stops each forwarding to a program, and the hash of the password that began
+   * it.
+   */
   readonly #targets = new Map<string, { ended: AbortController; owner: string }>()
 
   constructor(node: HalleyNode, links: Links, access: Access, stopping: AbortSignal) {
@@ -50,8 +54,9 @@ export class Rendezvous {
   }
 
   /**
-   * POST sends to a name, and GET streams its packets. With `?to=`, PUT forwards them to a program, and DELETE stops that. Without it, PUT
-   * opens a UDP port that sends to the name, and DELETE closes that port (`?port=`) or removes the name.
+   * POST sends to a name, and GET streams its packets. With `?to=`, PUT forwards them to a program,
+   * and DELETE stops that. Without it, PUT opens a UDP port that sends to the name, and DELETE
+   * closes that port (`?port=`) or removes the name.
    * @throws HttpError, or HalleyError HANDLER_THREW if somebody else owns the name
    */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -61,7 +66,8 @@ export class Rendezvous {
     if (name === '' || name.length > MAX_NAME)
       throw new HttpError(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
     const [to, port] = [searchParams.get('to'), searchParams.get('port')]
-    // Sending to a name, also through a port, needs the right `read`. Listening to it or removing it needs `write`.
+    // Sending to a name, also through a port, needs the right `read`. Listening to it or removing
+    // it needs `write`.
     const isSender =
       method === 'POST' ||
       (to === null && (method === 'PUT' || (method === 'DELETE' && port !== null)))
@@ -79,7 +85,8 @@ export class Rendezvous {
     if (method !== 'PUT' && method !== 'DELETE')
       throw new HttpError(405, 'GET, POST, PUT or DELETE')
 
-    // Packets are forwarded only to the requester's own address, so that nobody can aim them at others.
+    // Packets are forwarded only to the requester's own address, so that nobody can aim them at
+    // others.
     const address = clientOf(request)
     if (address === undefined) throw new HttpError(400, 'your address is unknown')
     if (to !== null && isFromUnlistedProxy(request))
@@ -133,7 +140,10 @@ export class Rendezvous {
     response.end('added\n')
   }
 
-  /** Takes the next packets while earlier ones are being delivered, because the name's object has room for only a few. */
+  /**
+   * Takes the next packets while earlier ones are being delivered, because the name's object has
+   * room for only a few.
+   */
   async #forward(
     packets: AsyncIterable<Packet>,
     deliver: (packet: Packet) => unknown

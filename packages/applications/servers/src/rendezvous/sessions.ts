@@ -1,4 +1,5 @@
-// A table of UDP sessions, like a NAT's, for ports.ts and datagrams.ts. A session is the exchange of datagrams with one program, and ends when idle.
+// A table of UDP sessions, like a NAT's, for ports.ts and datagrams.ts. A session is the exchange
+// of datagrams with one program, and ends when idle.
 
 /** A session's idle timeout. */
 const SILENCE_MS = 300_000
@@ -60,8 +61,9 @@ export class Sessions {
   }
 
   /**
-   * Evicts the least recently used session that was answered, such as a DNS query, and returns whether there was one. Unanswered sessions
-   * stay: a datagram in a forwarding loop begins one at each lap, so they fill the table, which ends the loop.
+   * Evicts the least recently used session that was answered, such as a DNS query, and returns
+   * whether there was one. Unanswered sessions stay: a datagram in a forwarding loop begins one at
+   * each lap, so they fill the table, which ends the loop.
    */
   #makeRoom(): boolean {
     const [key] = this.#all.entries().find(([, { isAnswered }]) => isAnswered) ?? []

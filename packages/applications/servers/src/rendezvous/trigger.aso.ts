@@ -1,6 +1,6 @@
-// A trigger, as in the Internet Indirection Infrastructure (i3): what is sent to its name goes to all that listen. The listeners are kept
-// in `local` at the node that runs the object. Nothing is stored for a packet, so a packet costs a message to the object, and one to each
-// listener.
+// A trigger, as in the Internet Indirection Infrastructure (i3): what is sent to its name goes to
+// all that listen. The listeners are kept in `local` at the node that runs the object. Nothing is
+// stored for a packet, so a packet costs a message to the object, and one to each listener.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -34,8 +34,9 @@ export interface Offer {
 }
 
 /**
- * Sends a packet, or listens. `listen` names the listener, and the signature proves the owner's permission. `since` is when the port was
- * opened, or the listening began. `end` removes the listener, or the whole name.
+ * Sends a packet, or listens. `listen` names the listener, and the signature proves the owner's
+ * permission. `since` is when the port was opened, or the listening began. `end` removes the
+ * listener, or the whole name.
  */
 export type Request = { since?: number } & (
   | { packet: Packet }
@@ -45,7 +46,10 @@ export type Request = { since?: number } & (
 export interface Trigger {
   /** The public key of whoever may listen. Empty: everybody may. */
   owner: string
-  /** Listeners and ports from before this time end. The owner stays, so that no stranger gets what is still sent to the name. */
+  /**
+   * Listeners and ports from before this time end. The owner stays, so that no stranger gets what
+   * is still sent to the name.
+   */
   removedAt: number
 }
 
@@ -68,7 +72,10 @@ export default {
   owner: '',
   removedAt: -1,
 
-  /** For a send, returns the number of listeners. For a listener, returns its packets, now or in a later reply. */
+  /**
+   * For a send, returns the number of listeners. For a listener, returns its packets, now or in a
+   * later reply.
+   */
   onGet({ payload, capability, watching }) {
     // A watcher's changes are discarded, so it may neither send nor receive packets.
     if (watching || payload === undefined) return 0
@@ -121,7 +128,10 @@ export default {
   }
 } satisfies ActiveObject<Trigger, Request>
 
-/** A packet goes to all listeners or, while one of them has no room for it, to none. Only a datagram pushes out older ones instead. */
+/**
+ * A packet goes to all listeners or, while one of them has no room for it, to none. Only a datagram
+ * pushes out older ones instead.
+ */
 function give(packet: Packet, listeners: readonly Listener[]): number | 'full' {
   if (!(packet.data instanceof Uint8Array)) throw new Error('a packet has bytes as its data')
   const isOver = (packets: Packet[]) =>

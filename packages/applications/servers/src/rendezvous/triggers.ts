@@ -1,7 +1,8 @@
-// The client side of trigger.aso.ts: sends packets to names in a Halley network, and listens for them. Both ends may move, or be behind a
-// router: only their nodes need a connection.
-// Each name is an object, a trigger, which passes packets on to the listeners that poll it. A port is a local UDP port that forwards datagrams to a name.
-// Requests carry `since`, the time when their port or listener began. They get the answer `removed` if the name was removed after that.
+// The client side of trigger.aso.ts: sends packets to names in a Halley network, and listens for
+// them. Both ends may move, or be behind a router: only their nodes need a connection.
+// Each name is an object, a trigger, which passes packets on to the listeners that poll it. A port
+// is a local UDP port that forwards datagrams to a name. Requests carry `since`, the time when
+// their port or listener began. They get the answer `removed` if the name was removed after that.
 import { createPrivateKey, type KeyObject, randomBytes, scryptSync, sign } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
@@ -11,24 +12,36 @@ import { isTransient, retried } from '../common/front-end.ts'
 import { HttpError } from '../common/http.ts'
 import type { Packet, Request } from './trigger.aso.ts'
 
-/** The long-poll timeout. It is short so that a node that takes over the object soon learns of the listener. */
+/**
+ * The long-poll timeout. It is short so that a node that takes over the object soon learns of the
+ * listener.
+ */
 export const WAIT_MS = 5_000
 const PAUSE_MS = 200
-/** The size and the lifetime of the cache `#found`. The lifetime is short, because a longer prefix may get a listener. */
+/**
+ * The size and the lifetime of the cache `#found`. The lifetime is short, because a longer prefix
+ * may get a listener.
+ */
 const NAMES = 10_000
 const FOUND_MS = 400
 /** The most datagrams that `cast` has in flight. More are dropped, as a router would. */
 const CASTS = 64
 /** Such drops are logged once in this time. */
 export const QUIET_MS = 60_000
-/** The prefix of the names at which machines get answers (inbox.ts). The owner of the name `reply` has no say over the names below it. */
+/**
+ * The prefix of the names at which machines get answers (inbox.ts). The owner of the name `reply`
+ * has no say over the names below it.
+ */
 export const REPLIES = 'reply/'
 /** The bytes before the seed of an Ed25519 key in PKCS #8. */
 const KEY_START = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 const code = await readObject(new URL('./trigger.aso.ts', import.meta.url))
 
-/** The number of listeners that a packet went to; or that one has no room for it; or that the name was removed since. */
+/**
+ * The number of listeners that a packet went to; or that one has no room for it; or that the name
+ * was removed since.
+ */
 export type Sent = number | 'full' | 'removed'
 type Polled = Packet[] | 'removed'
 
@@ -44,7 +57,8 @@ export class Triggers {
   }
 
   /**
-   * Sends a packet to all that listen to the name, or else to its longest prefix that has listeners: `a/b/c`, `a/b`, `a`.
+   * Sends a packet to all that listen to the name, or else to its longest prefix that has
+   * listeners: `a/b/c`, `a/b`, `a`.
    * @param since when the sender's port was opened
    */
   async send(name: string, packet: Packet, since?: number): Promise<Sent> {
@@ -65,8 +79,8 @@ export class Triggers {
   }
 
   /**
-   * Sends a packet without data, such as an offer; its sender repeats it if it is lost. `CASTS` does not limit it, since it may set up the link that
-   * datagrams need.
+   * Sends a packet without data, such as an offer; its sender repeats it if it is lost. `CASTS`
+   * does not limit it, since it may set up the link that datagrams need.
    */
   signal(name: string, packet: Omit<Packet, 'data'>): void {
     this.send(name, { ...packet, data: new Uint8Array() }).catch(reportUnlessTransient)
@@ -91,7 +105,8 @@ export class Triggers {
    * Listens to a name.
    * @param password of the owner, who is the first to listen. Empty: everybody may
    * @returns the packets that come from now on, until the signal is aborted or the name is removed
-   * @throws HalleyError HANDLER_THREW if somebody else owns the name; HttpError 403 if it is new, and below a name of somebody else
+   * @throws HalleyError HANDLER_THREW if somebody else owns the name; HttpError 403 if it is new,
+   *   and below a name of somebody else
    */
   async listen(
     name: string,
@@ -119,7 +134,8 @@ export class Triggers {
 
   /**
    * Ends all listeners and ports of a name, at all machines.
-   * @returns false if there is no such name, or if it has the code of a version that could not do this
+   * @returns false if there is no such name, or if it has the code of a version that could not do
+   *   this
    * @throws HalleyError HANDLER_THREW if somebody else owns the name
    */
   async remove(name: string, password: string): Promise<boolean> {
@@ -127,9 +143,13 @@ export class Triggers {
     return (await retried(() => this.#ask(name, owner, '', { end: 'name' }))).value === 'removed'
   }
 
-  /** A new name would divert packets from its prefixes, so the longest of them that has an owner must have this password. */
+  /**
+   * A new name would divert packets from its prefixes, so the longest of them that has an owner
+   * must have this password.
+   */
   async #checkAbove(name: string, password: string): Promise<void> {
-    // Tests whether a key owns the prefix: ending a listener that does not exist changes nothing, but needs the owner's signature.
+    // Tests whether a key owns the prefix: ending a listener that does not exist changes nothing,
+    // but needs the owner's signature.
     const admits = (prefix: string, owner?: KeyObject) =>
       this.#ask(prefix, owner, '', { end: 'listener' }).then(
         () => true,
@@ -156,7 +176,11 @@ export class Triggers {
     }
   }
 
-  /** A signed request of a listener. @param listen its id, or empty for none @param wait for a long poll, in ms */
+  /**
+   * A signed request of a listener.
+   * @param listen its id, or empty for none
+   * @param wait for a long poll, in ms
+   */
   #ask(
     name: string,
     owner: KeyObject | undefined,
@@ -185,7 +209,10 @@ export class Triggers {
   }
 }
 
-/** Logs an error unless it is transient. This is for requests that are repeated anyway, or may be lost. */
+/**
+ * Logs an error unless it is transient. This is for requests that are repeated anyway, or may be
+ * lost.
+ */
 export function reportUnlessTransient(error: HalleyError): void {
   if (!isTransient(error) && error.code !== 'STOPPING') console.error(error.message)
 }

@@ -1,8 +1,10 @@
-// Passes HTTP requests (webhooks) to the listeners of a rendezvous name. Nothing stores them, so the sender is told of success only after each
-// listener has sent a receipt, which here is a packet that confirms the delivery.
+// Passes HTTP requests (webhooks) to the listeners of a rendezvous name. Nothing stores them, so
+// the sender is told of success only after each listener has sent a receipt, which here is a packet
+// that confirms the delivery.
 //
-// A name is an object that forwards packets to all that poll it. `Triggers` sends to names: the result is the number of listeners, `full` if one has no room,
-// or `removed`. The `Inbox` is this machine's own name, at which the receipts arrive with the id of their packet.
+// A name is an object that forwards packets to all that poll it. `Triggers` sends to names: the
+// result is the number of listeners, `full` if one has no room, or `removed`. The `Inbox` is this
+// machine's own name, at which the receipts arrive with the id of their packet.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage } from 'node:http'
@@ -31,7 +33,10 @@ const ANSWER_MS = 10_000
 const RECEIPTS_MS = 15_000
 /** The longest pause before a packet is offered again to a listener that had no room. */
 const PAUSE_MS = 100
-/** The queues of one name, in each of which one packet is retried at a time. A whole burst would leave the name's object no time for its listeners. */
+/**
+ * The queues of one name, in each of which one packet is retried at a time. A whole burst would
+ * leave the name's object no time for its listeners.
+ */
 const QUEUES = 4
 /** How many names are remembered to have had listeners, and for how long. */
 const HEARD = { max: 10_000, ttl: 20_000 }
@@ -77,7 +82,10 @@ export class Webhooks {
     }
   }
 
-  /** Delivers a packet, and tells its sender how that went, if it waits for that. A receipt is empty, or names the failure. */
+  /**
+   * Delivers a packet, and tells its sender how that went, if it waits for that. A receipt is
+   * empty, or names the failure.
+   */
   async confirm({ type, from, id }: Packet, deliver: () => unknown): Promise<void> {
     const failure = await Promise.resolve()
       .then(deliver)
@@ -92,8 +100,9 @@ export class Webhooks {
   }
 
   /**
-   * Only the node that runs a name's object knows its listeners. If that node is slow, another one answers, and finds none until they poll
-   * again. So if a name had listeners a moment ago, the send is retried for as long as a poll takes.
+   * Only the node that runs a name's object knows its listeners. If that node is slow, another one
+   * answers, and finds none until they poll again. So if a name had listeners a moment ago, the
+   * send is retried for as long as a poll takes.
    */
   async #reach(name: string, packet: Packet, late: AbortSignal): Promise<Sent> {
     const polled = AbortSignal.timeout(WAIT_MS + 1_000)
@@ -106,7 +115,10 @@ export class Webhooks {
     return sent
   }
 
-  /** Sends a packet. While a listener has no room for it, it waits in a queue, until the signal is aborted. */
+  /**
+   * Sends a packet. While a listener has no room for it, it waits in a queue, until the signal is
+   * aborted.
+   */
   async #offer(name: string, packet: Packet, late: AbortSignal): Promise<Sent> {
     const send = () => retried(() => this.#triggers.send(name, packet))
     const first = await send()
@@ -165,7 +177,8 @@ export async function post(
   })
   for (let at = 0; at < headers.length; at += 2) asking.appendHeader(headers[at]!, headers[at + 1]!)
   asking.setHeader('content-type', type ?? 'application/octet-stream').setHeader(HOPS_HEADER, hops)
-  // Node.js garbles a Content-Disposition if it knows the length before that, as it would from `end(data)`.
+  // Node.js garbles a Content-Disposition if it knows the length before that, as it would from
+  // `end(data)`.
   asking.setHeader('content-length', data.length).write(data)
   // The sender is a stranger, and the error would name the listener's address.
   const [answer] = (await once(asking.end(), 'response').catch(({ code }) => {

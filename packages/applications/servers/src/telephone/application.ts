@@ -1,4 +1,5 @@
-// The entry point of `halley serve telephone`, a SIP proxy and registrar: its options, its node's defaults, and the HTTP request that sets a password.
+// The entry point of `halley serve telephone`, a SIP proxy and registrar: its options, its node's
+// defaults, and the HTTP request that sets a password.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIP } from 'node:net'
 import { text } from 'node:stream/consumers'

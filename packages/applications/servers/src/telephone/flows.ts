@@ -1,6 +1,7 @@
-// The URIs with which this SIP proxy names itself in Route headers. There are two kinds. A flow (RFC 5626) leads on to a phone that can be
-// reached only over the connection that it opened, as behind a NAT. A passage just keeps the proxy in a call whose phones use different
-// protocols. Both are signed, so that strangers cannot use the proxy as a relay.
+// The URIs with which this SIP proxy names itself in Route headers. There are two kinds. A flow
+// (RFC 5626) leads on to a phone that can be reached only over the connection that it opened, as
+// behind a NAT. A passage just keeps the proxy in a call whose phones use different protocols. Both
+// are signed, so that strangers cannot use the proxy as a relay.
 import { isIP } from 'node:net'
 import { type Message, type Protocol, portOf, readUri, type Uri, uriOf } from './message.ts'
 import { nameOf, type Party, partyOf, type Sockets } from './sockets.ts'
@@ -35,8 +36,9 @@ export class Flows {
   }
 
   /**
-   * Removes the routes that name this proxy from a request (RFC 3261, section 16.4), and returns them. A request goes to its first route,
-   * so a host name there is one of ours: a phone may know it from an SRV record, or from a DNS server that we do not ask.
+   * Removes the routes that name this proxy from a request (RFC 3261, section 16.4), and returns
+   * them. A request goes to its first route, so a host name there is one of ours: a phone may know
+   * it from an SRV record, or from a DNS server that we do not ask.
    */
   take(request: Message): Uri[] {
     const routes = request.all('Route')
@@ -70,7 +72,10 @@ export function endOf({ user }: Uri): Party | undefined {
   return partyOf(Buffer.from(user.split('.')[0]!, 'hex').toString())
 }
 
-/** Whether the sender of a request can be reached only through this proxy: its own address does not lead to it. */
+/**
+ * Whether the sender of a request can be reached only through this proxy: its own address does not
+ * lead to it.
+ */
 export function needsFlow(contact: string, { from, isSymmetric }: ServerTransaction): boolean {
   const uri = readUri(contact)
   return (

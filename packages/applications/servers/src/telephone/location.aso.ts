@@ -1,4 +1,5 @@
-// A SIP user's record in the location service: the password, and the phones that are currently registered.
+// A SIP user's record in the location service: the password, and the phones that are currently
+// registered.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -6,7 +7,10 @@ declare const comet: Comet
 export interface Contact {
   /** The phone's own contact address. */
   uri: string
-  /** The flow through the node at which the phone registered. Absent if every node can reach the phone directly. */
+  /**
+   * The flow through the node at which the phone registered. Absent if every node can reach the
+   * phone directly.
+   */
   flow?: string
   node: string
   /** The contacts with the highest preference ring first. */
@@ -25,7 +29,10 @@ export interface User {
   contacts: Record<string, Contact>
 }
 
-/** Sets the password, or registers phones. Here `until` is a lifetime in ms, and 0 removes the phone. */
+/**
+ * Sets the password, or registers phones. Here `until` is a lifetime in ms, and 0 removes the
+ * phone.
+ */
 export type Change = { digest: string; former: string } | { contacts: User['contacts'] }
 
 const CONTACTS = 20
@@ -52,7 +59,8 @@ export default {
         if (!isLate) this.contacts[name] = { ...contact, until: now + contact.until }
       }
     removeOld(this.contacts, now)
-    // A phone that loses power comes back at another port, and must not be kept out by its own former registrations.
+    // A phone that loses power comes back at another port, and must not be kept out by its own
+    // former registrations.
     const earlier = Object.entries(this.contacts).filter(
       ([name]) => !('contacts' in change && name in change.contacts)
     )
@@ -76,7 +84,8 @@ export default {
     for (const { state } of siblings)
       for (const [name, contact] of Object.entries(state.contacts))
         if (contact.until > (this.contacts[name]?.until ?? 0)) this.contacts[name] = contact
-    // Otherwise the timer would take the earlier side's time, and never remove the other side's phones.
+    // Otherwise the timer would take the earlier side's time, and never remove the other side's
+    // phones.
     const ends = Object.values(this.contacts).map(({ until }) => until)
     if (ends.length > 0) comet.setTimer('end', { at: Math.max(...ends) })
     return this

@@ -38,7 +38,10 @@ export class Message {
   /** The request URI, or a response's reason phrase. */
   uri: string
   readonly body: Uint8Array
-  /** The status and reason if the message is malformed. Such a request can be answered, but not processed. */
+  /**
+   * The status and reason if the message is malformed. Such a request can be answered, but not
+   * processed.
+   */
   fault: readonly [status: number, reason: string] | undefined
   #headers: readonly Header[]
 
@@ -75,7 +78,10 @@ export class Message {
     return parametersOf(this.get('To')).has('tag')
   }
 
-  /** Replaces all values of a header. The new ones come first in the message, where proxies look for them. */
+  /**
+   * Replaces all values of a header. The new ones come first in the message, where proxies look for
+   * them.
+   */
   set(name: string, ...values: readonly string[]): this {
     const wanted = name.toLowerCase()
     const others = this.#headers.filter(([present]) => longName(present) !== wanted)
@@ -88,7 +94,10 @@ export class Message {
     return this.set(name, value, ...this.all(name))
   }
 
-  /** Creates a response to this request. @param tag the responder's tag, used unless the request already has one */
+  /**
+   * Creates a response to this request.
+   * @param tag the responder's tag, used unless the request already has one
+   */
   answer(status: number, reason: string, tag: string): Message {
     const to = this.get('To')
     const headers = this.all('Via').map((via): Header => ['Via', via])
@@ -98,7 +107,10 @@ export class Message {
     return new Message({ method: this.method, status, uri: reason }, headers)
   }
 
-  /** The ACK of an error response, or the CANCEL, of this request. The same `Via` shows what it belongs to. */
+  /**
+   * The ACK of an error response, or the CANCEL, of this request. The same `Via` shows what it
+   * belongs to.
+   */
   follow(method: 'ACK' | 'CANCEL', to: string): Message {
     const kept = this.#headers.filter(([name]) =>
       /^(?:route|from|call-id|max-forwards)$/.test(longName(name))
@@ -126,8 +138,10 @@ export class Message {
 
 /**
  * Parses the message at the start of these bytes.
- * @param isDatagram whether the message ends with the bytes. In a stream, Content-Length gives its length
- * @returns undefined if it is incomplete. After a malformed message, the start of the next one is unknown
+ * @param isDatagram whether the message ends with the bytes. In a stream, Content-Length gives its
+ *   length
+ * @returns undefined if it is incomplete. After a malformed message, the start of the next one is
+ *   unknown
  * @throws Error if this is not a SIP message, or is too malformed to answer
  */
 export function readMessage(
@@ -272,14 +286,20 @@ function longName(name: string): string {
   return Object.hasOwn(SHORT, lower) ? SHORT[lower]! : lower
 }
 
-/** Splits a list at commas outside quotes and brackets. Undefined if a quote or bracket is not closed. */
+/**
+ * Splits a list at commas outside quotes and brackets. Undefined if a quote or bracket is not
+ * closed.
+ */
 function partsOf(value: string): string[] | undefined {
   const parts = [...value.matchAll(/((?:"(?:[^"\\]|\\.)*"|<[^>]*>|[^,"<])+)(?:,|$)/gy)]
   const read = parts.reduce((length, [part]) => length + part.length, 0)
   return read === value.length ? parts.map(([, part = '']) => trimmed(part)) : undefined
 }
 
-/** Trims only spaces and tabs. The text is Latin-1, so other whitespace may be part of a UTF-8 character. */
+/**
+ * Trims only spaces and tabs. The text is Latin-1, so other whitespace may be part of a UTF-8
+ * character.
+ */
 function trimmed(text: string): string {
   let [start, end] = [0, text.length]
   while (text[start] === ' ' || text[start] === '\t') start++

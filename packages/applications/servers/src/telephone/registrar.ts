@@ -1,4 +1,5 @@
-// The SIP registrar (RFC 3261, section 10): handles a REGISTER request, with which a user's phone says where it can be called.
+// The SIP registrar (RFC 3261, section 10): handles a REGISTER request, with which a user's phone
+// says where it can be called.
 import { type Flows, needsFlow } from './flows.ts'
 import type { User } from './location.aso.ts'
 import { type Header, parametersOf, readUri, uriOf } from './message.ts'

@@ -1,5 +1,5 @@
-// The SIP transport (RFC 3261, section 18): UDP, TCP and TLS, all on the HTTP server's port. The first bytes of a connection show what it
-// speaks.
+// The SIP transport (RFC 3261, section 18): UDP, TCP and TLS, all on the HTTP server's port. The
+// first bytes of a connection show what it speaks.
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { type AddressInfo, connect, isIP, isIPv6, type Socket } from 'node:net'
@@ -24,11 +24,17 @@ export interface Binding {
   readonly server: Server
   /** Ends all connections. */
   readonly stopping: AbortSignal
-  /** The name or address under which others reach this program, if it is not the one at which it listens. */
+  /**
+   * The name or address under which others reach this program, if it is not the one at which it
+   * listens.
+   */
   readonly host?: string | undefined
 }
 
-/** The longest registration, in seconds. A phone may be silent on its connection for so long, and is still called through it. */
+/**
+ * The longest registration, in seconds. A phone may be silent on its connection for so long, and is
+ * still called through it.
+ */
 export const LONGEST_LEASE = 86_400
 /** The time for a new connection to say something. */
 const FIRST_MS = 600_000
@@ -96,7 +102,10 @@ export class Sockets {
     write(this.#connections.get(nameOf(to)) ?? (await this.#connect(to)), bytes)
   }
 
-  /** Takes the server's new connections, and gives back those that `isServers` recognises by their first bytes. */
+  /**
+   * Takes the server's new connections, and gives back those that `isServers` recognises by their
+   * first bytes.
+   */
   #share(event: string, protocol: Protocol, isServers: (first: Buffer) => boolean): void {
     const [giveBack] = this.#server.listeners(event)
     this.#server.removeAllListeners(event).on(event, (socket: Socket) => {
@@ -195,7 +204,8 @@ export class Sockets {
           if (read === undefined) return
           this.#receive(read.message, from)
           if (read.message.fault !== undefined) {
-            // The start of the next message is unknown, so stop reading. Stay connected briefly for responses to earlier ones.
+            // The start of the next message is unknown, so stop reading. Stay connected briefly for
+            // responses to earlier ones.
             socket.removeAllListeners('data').resume()
             return void setTimeout(() => socket.destroy(), CONNECT_MS).unref()
           }

@@ -1,8 +1,10 @@
-// Decides where the SIP proxy sends a request (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user. A flow is a
-// route that leads to a phone over the connection that the phone opened (flows.ts).
+// Decides where the SIP proxy sends a request (RFC 3261, sections 16.4 and 16.5): along its route,
+// or to the phones of a user. A flow is a route that leads to a phone over the connection that the
+// phone opened (flows.ts).
 //
-// The proxy signs every route that names it. Such a route is either a flow, or only keeps the proxy in a call. `endOf` tells them apart: it returns
-// the phone of a flow, and undefined for any other route.
+// The proxy signs every route that names it. Such a route is either a flow, or only keeps the proxy
+// in a call. `endOf` tells them apart: it returns the phone of a flow, and undefined for any other
+// route.
 import { lookup } from 'node:dns/promises'
 import type { HalleyNode } from 'halley-dht'
 import { endOf, type Flows } from './flows.ts'
@@ -47,7 +49,8 @@ export class Targets {
     const lastRoute = ownRoutes.at(-1)
     const phone = lastRoute && endOf(lastRoute)
     if (lastRoute !== undefined && phone !== undefined) {
-      // A flow leads on to its phone, unless the request has just come from that phone. With two signed routes, the last is always the receiver's.
+      // A flow leads on to its phone, unless the request has just come from that phone. With two
+      // signed routes, the last is always the receiver's.
       const isForPhone = signedRoutes.length > 1 || nameOf(phone) !== nameOf(from)
       if (
         isForPhone &&
@@ -59,7 +62,8 @@ export class Targets {
     const [route] = request.all('Route')
     if (route === undefined && (!request.isInCall || this.#flows.isOwn(uri)))
       return this.#phonesOf(uri.user, request)
-    // Do not act as an open relay: forward only along a route that this proxy has signed, or from or to a registered phone.
+    // Do not act as an open relay: forward only along a route that this proxy has signed, or from
+    // or to a registered phone.
     const nextUri = route === undefined ? uri : readUri(uriOf(route))
     if (
       nextUri === undefined ||
@@ -101,14 +105,18 @@ export class Targets {
     const flowUri = readUri(flow)
     const phone = flowUri && this.#flows.isOwn(flowUri) ? endOf(flowUri) : undefined
     if (phone !== undefined) return { uri, party: phone, isFlow: true }
-    // The phone has registered at another node, so the request goes through that one. If it is down, the phone may still answer at its own address.
+    // The phone has registered at another node, so the request goes through that one. If it is
+    // down, the phone may still answer at its own address.
     const isNodeUp =
       flowUri && this.#node.peers().some(({ id, connected }) => id === node && connected)
     const party = await partyAt(isNodeUp ? flowUri : readUri(uri)!)
     return party && { uri, party, ...(isNodeUp && { route: flow }) }
   }
 
-  /** Whether the receiver has registered with this flow. After a restart of the proxy, the signatures of earlier flows no longer verify. */
+  /**
+   * Whether the receiver has registered with this flow. After a restart of the proxy, the
+   * signatures of earlier flows no longer verify.
+   */
   async #isRegistered({ user }: Uri, request: Message): Promise<boolean> {
     return (await this.#contactsOf(request, 'To')).some(
       ({ flow = '' }) => readUri(flow)?.user === user

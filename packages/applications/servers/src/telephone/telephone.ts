@@ -1,7 +1,10 @@
-// The front end: a SIP proxy (RFC 3261, section 16) with a registrar. Every node runs one, and each can locate the phones of all users.
+// The front end: a SIP proxy (RFC 3261, section 16) with a registrar. Every node runs one, and each
+// can locate the phones of all users.
 //
-// `Transactions` sends and retransmits messages, `Users` stores passwords and registered phones, and `Targets` decides where a request goes. `Flows` makes
-// the URIs that keep this proxy in a call: a flow leads to a phone over the connection that it opened, as behind a NAT, and a passage joins two protocols.
+// `Transactions` sends and retransmits messages, `Users` stores passwords and registered phones,
+// and `Targets` decides where a request goes. `Flows` makes the URIs that keep this proxy in a
+// call: a flow leads to a phone over the connection that it opened, as behind a NAT, and a passage
+// joins two protocols.
 import { createHash } from 'node:crypto'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { Flows, needsFlow } from './flows.ts'
@@ -12,12 +15,18 @@ import { type Target, Targets } from './targets.ts'
 import { type Cancel, type ServerTransaction, SipError, Transactions } from './transactions.ts'
 import type { Users } from './users.ts'
 
-/** Registrations that are stored at once, and that may wait for their turn. More would be refused by the node, or wait until their phones give up. */
+/**
+ * Registrations that are stored at once, and that may wait for their turn. More would be refused by
+ * the node, or wait until their phones give up.
+ */
 const REGISTERING = 32
 const WAITING = 5_000
 /** Phones that are turned away come back spread over so many seconds. */
 const RETRY_WITHIN = 60
-/** Phones show these as an identity that the proxy vouches for (RFC 3325), so none is taken from a phone. */
+/**
+ * Phones show these as an identity that the proxy vouches for (RFC 3325), so none is taken from a
+ * phone.
+ */
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
 export class Telephone {
@@ -112,7 +121,10 @@ export class Telephone {
     }
   }
 
-  /** Forks a request to one group of targets after the other, until a phone accepts. If none does, the caller gets the best refusal. */
+  /**
+   * Forks a request to one group of targets after the other, until a phone accepts. If none does,
+   * the caller gets the best refusal.
+   */
   async #ring(asked: ServerTransaction, mark: string, groups: readonly Target[][]): Promise<void> {
     const { request, respond } = asked
     if (request.method === 'ACK') {
@@ -160,7 +172,10 @@ export class Telephone {
     respond(bestOf(refusals))
   }
 
-  /** Makes the copy for a UDP target that may also accept TCP. A phone behind a flow can only be reached as it has registered. */
+  /**
+   * Makes the copy for a UDP target that may also accept TCP. A phone behind a flow can only be
+   * reached as it has registered.
+   */
   #byTcp(asked: ServerTransaction, target: Target): (() => Message) | undefined {
     if (target.party.protocol !== 'UDP' || target.isFlow) return undefined
     return () => this.#onward(asked, { ...target, party: { ...target.party, protocol: 'TCP' } })
@@ -179,7 +194,8 @@ export class Telephone {
     if (!isFlow && readUri(uriOf(next))?.isLoose === false)
       message.set('Route', ...later, `<${uri}>`).uri = uriOf(next)
     if (request.isInCall) return message
-    // The rest of the call passes through this node only if a phone cannot be reached otherwise, or lacks the other one's protocol.
+    // The rest of the call passes through this node only if a phone cannot be reached otherwise, or
+    // lacks the other one's protocol.
     const isNeighbour = request.all('Via').length === 1
     const sides = [
       [from, isNeighbour && needsFlow(uriOf(request.get('Contact')), asked)],
@@ -197,17 +213,24 @@ function retryAfter(): Header {
   return ['Retry-After', `${1 + Math.floor(Math.random() * RETRY_WITHIN)}`]
 }
 
-/** A loop detection hash: the same for a request that returns unchanged, and different if it has been retargeted. */
+/**
+ * A loop detection hash: the same for a request that returns unchanged, and different if it has
+ * been retargeted.
+ */
 function markOf(request: Message): string {
   const parts = [request.uri, ...request.all('Route'), request.get('Call-ID'), request.get('From')]
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, 16)
 }
 
-/** Chooses the final response for the caller (RFC 3261, section 16.7). @throws SipError if none of them will do */
+/**
+ * Chooses the final response for the caller (RFC 3261, section 16.7).
+ * @throws SipError if none of them will do
+ */
 function bestOf(refusals: readonly Message[]): Message {
   const [best, ...others] = refusals.toSorted((a, b) => rankOf(a.status!) - rankOf(b.status!))
   if (best === undefined) throw new SipError(480, 'Temporarily Unavailable')
-  // A 503 would tell the caller that this proxy is unavailable, and the caller would avoid it for all calls.
+  // A 503 would tell the caller that this proxy is unavailable, and the caller would avoid it for
+  // all calls.
   if (best.status === 503) throw new SipError(500, 'Server Internal Error')
   if (best.status === 401 || best.status === 407)
     for (const name of ['WWW-Authenticate', 'Proxy-Authenticate'])
@@ -215,7 +238,10 @@ function bestOf(refusals: readonly Message[]): Message {
   return best
 }
 
-/** A lower rank is preferred. An error that the caller can fix comes before the others of its class, and a phone that was not reached comes last. */
+/**
+ * A lower rank is preferred. An error that the caller can fix comes before the others of its class,
+ * and a phone that was not reached comes last.
+ */
 function rankOf(status: number): number {
   if (status >= 600) return 0
   if ([401, 407, 415, 420, 484].includes(status)) return 399

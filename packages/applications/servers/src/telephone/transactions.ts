@@ -1,5 +1,5 @@
-// The SIP transaction layer (RFC 3261, section 17): retransmits unanswered messages, and answers a duplicate request with the same
-// response.
+// The SIP transaction layer (RFC 3261, section 17): retransmits unanswered messages, and answers a
+// duplicate request with the same response.
 import { randomBytes } from 'node:crypto'
 import { type Header, type Message, parametersOf, portOf, sentBy } from './message.ts'
 import { type Binding, type Party, Sockets } from './sockets.ts'
@@ -10,7 +10,10 @@ const MAX_RESEND_MS = 4_000
 const TIMEOUT_MS = 32_000
 /** How long a phone may ring without a further response. Timer C has to be above three minutes. */
 const RINGING_MS = 185_000
-/** Every path carries a datagram of this size. A longer one may be fragmented, and many paths drop fragments. */
+/**
+ * Every path carries a datagram of this size. A longer one may be fragmented, and many paths drop
+ * fragments.
+ */
 const DATAGRAM_BYTES = 1_232
 /** How long such a datagram and its first retransmission may stay unanswered. */
 const FALLBACK_MS = 2 * RESEND_MS
@@ -34,7 +37,10 @@ export class SipError extends Error {
 export interface ServerTransaction {
   readonly request: Message
   readonly from: Party
-  /** Whether the sender wants responses at the port from which it sent, as those behind a router do (RFC 3581). */
+  /**
+   * Whether the sender wants responses at the port from which it sent, as those behind a router do
+   * (RFC 3581).
+   */
   readonly isSymmetric: boolean
   readonly respond: (response: Message) => void
   /** The last response, which a retransmitted request gets again. */
@@ -49,7 +55,10 @@ export class Transactions {
   readonly #handle: (asked: ServerTransaction) => void
   /** Server transactions, by transaction key and method. */
   readonly #serverTransactions = new Map<string, ServerTransaction>()
-  /** The receivers of responses to what we have sent, by the method and the branch in our `Via`: a CANCEL has its INVITE's branch. */
+  /**
+   * The receivers of responses to what we have sent, by the method and the branch in our `Via`: a
+   * CANCEL has its INVITE's branch.
+   */
   readonly #sent = new Map<string, (response: Message) => void>()
   readonly #tag = randomBytes(6).toString('hex')
 
@@ -80,8 +89,9 @@ export class Transactions {
     const again = this.#serverTransactions.get(key(request.method))
     if (again !== undefined) return again.last && again.respond(again.last)
 
-    // A refused INVITE is also kept under a key without a branch, because some phones use another branch in their ACK. The ACK removes that
-    // entry, which ends the retransmissions of the refusal.
+    // A refused INVITE is also kept under a key without a branch, because some phones use another
+    // branch in their ACK. The ACK removes that entry, which ends the retransmissions of the
+    // refusal.
     const refusedKey = key('refused', '')
     const invited =
       this.#serverTransactions.get(key('INVITE')) ?? this.#serverTransactions.get(refusedKey)
@@ -91,7 +101,8 @@ export class Transactions {
 
     const isSymmetric = parameters.has('rport')
     const listening = { ...from, port: portOf({ ...from, port: sender.port }) }
-    // A response returns to where the request came from if the sender asks for that, or its connection is open. Otherwise it goes to the Via's port.
+    // A response returns to where the request came from if the sender asks for that, or its
+    // connection is open. Otherwise it goes to the Via's port.
     const back = () =>
       (from.protocol === 'UDP' ? isSymmetric : this.sockets.isOpen(from)) ? from : listening
     const seen = `;received=${from.address}${isSymmetric ? `;rport=${from.port}` : ''}`
@@ -131,8 +142,9 @@ export class Transactions {
    * Forwards a request.
    * @param mark the hash that detects loops (telephone.ts); it becomes part of our `Via`
    * @param answered called with each response: 408 if none comes, 480 if the party is unreachable
-   * @param byTcp makes a copy of the request for TCP, which is sent if a long datagram gets no response. Starting with TCP would keep the proxy
-   *   in calls that need none, and those could not be hung up if it died
+   * @param byTcp makes a copy of the request for TCP, which is sent if a long datagram gets no
+   *   response. Starting with TCP would keep the proxy in calls that need none, and those could not
+   *   be hung up if it died
    * @returns a function that cancels the request; the final response still arrives
    */
   send(
@@ -215,7 +227,10 @@ export class Transactions {
     const isOver = () => phase === 'over' || (isInvite && phase === 'ringing')
     if (to.protocol === 'UDP') repeat(again, isOver)
 
-    /** The copy has the same branch, so a phone that gets both takes the second for a retransmission. */
+    /**
+     * The copy has the same branch, so a phone that gets both takes the second for a
+     * retransmission.
+     */
     const fallBack = async (copy: Message) => {
       const party = { ...to, protocol: 'TCP' } as const
       copy.add('Via', viaOf(party))

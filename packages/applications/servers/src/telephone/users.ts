@@ -1,4 +1,5 @@
-// Stores SIP users in a Halley network, with their passwords and registered phones, and authenticates their requests.
+// Stores SIP users in a Halley network, with their passwords and registered phones, and
+// authenticates their requests.
 import { createHmac, hash, randomBytes } from 'node:crypto'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
@@ -33,7 +34,8 @@ export class Users {
   async read(name: string): Promise<User | undefined> {
     if (!NAME.test(name)) return undefined
     const result = await retried(() => this.#node.get<User>(keyOf(name)))
-    // Siblings remain if releases with different code have created the user on both sides of a partition.
+    // Siblings remain if releases with different code have created the user on both sides of a
+    // partition.
     const users = (result.siblings ?? [result]).flatMap(({ value }) => value ?? [])
     if (users.length === 0) return undefined
     const digest = users.findLast((user) => user.digest !== '')?.digest ?? ''
@@ -42,10 +44,14 @@ export class Users {
     return { digest, contacts: this.#access.allows(name, 'write', name) ? contacts : {} }
   }
 
-  /** The user, with the password that it takes to register (`write`) or to call (`read`) under the name. The operator's list comes first. */
+  /**
+   * The user, with the password that it takes to register (`write`) or to call (`read`) under the
+   * name. The operator's list comes first.
+   */
   async #readFor(right: Right, name: string): Promise<User | undefined> {
     const listed = this.#access.passwordOf(name)
-    // A name without the right gets a password that nobody knows. So nobody can answer the challenge, and nobody learns which names exist.
+    // A name without the right gets a password that nobody knows. So nobody can answer the
+    // challenge, and nobody learns which names exist.
     if (!this.#access.allows(name, right, name))
       return { digest: this.#sign(`locked ${name}`), contacts: {} }
     const user = await this.read(name)
@@ -97,7 +103,8 @@ export class Users {
     )
     if (correct.some((proof) => this.#use(proof))) return user
     const nonce = `${Date.now()}-${randomBytes(8).toString('hex')}`
-    // Without `stale`, a phone whose nonce is old or from another machine would take its password for wrong, and give up.
+    // Without `stale`, a phone whose nonce is old or from another machine would take its password
+    // for wrong, and give up.
     const stale = correct.length > 0 ? ', stale=true' : ''
     const challenge = `Digest realm="${REALM}", nonce="${nonce}.${this.#sign(nonce)}", qop="auth", algorithm=MD5${stale}`
     throw isRegister
@@ -105,7 +112,10 @@ export class Users {
       : new SipError(407, 'Proxy Authentication Required', ['Proxy-Authenticate', challenge])
   }
 
-  /** Removes the credentials for this proxy before a request is forwarded, since the password could be guessed from them. Those for other proxies stay. */
+  /**
+   * Removes the credentials for this proxy before a request is forwarded, since the password could
+   * be guessed from them. Those for other proxies stay.
+   */
   removeProofs(request: Message): void {
     for (const header of ['Authorization', 'Proxy-Authorization'])
       request.set(header, ...request.all(header).filter((value) => fieldsOf(value).realm !== REALM))

@@ -1,10 +1,14 @@
-// Parses the action buttons of an ntfy notification, as JSON or in ntfy's short form: `view, Open portal, https://…, clear=true; http, "Close, now", …`.
+// Parses the action buttons of an ntfy notification, as JSON or in ntfy's short form: `view, Open
+// portal, https://…, clear=true; http, "Close, now", …`.
 import { NtfyError } from './errors.ts'
 
 type Action = Record<string, unknown>
 
 const MAX_ACTIONS = 3
-/** For each kind of action, the field that it needs besides a label. In the short form that comes third, and needs no name. */
+/**
+ * For each kind of action, the field that it needs besides a label. In the short form that comes
+ * third, and needs no name.
+ */
 const NEEDED = new Map([
   ['view', 'url'],
   ['http', 'url'],
@@ -59,7 +63,10 @@ function assign(action: Action, key: string, value: string): void {
   else throw new Error('clear is yes or no')
 }
 
-/** Validates an action, and keeps the fields that ntfy's apps know. The apps fail to read a whole message if one field has the wrong type. */
+/**
+ * Validates an action, and keeps the fields that ntfy's apps know. The apps fail to read a whole
+ * message if one field has the wrong type.
+ */
 function checked(given: Action): Action {
   const isText = (value: unknown) => typeof value === 'string'
   const isMap = (value: unknown) =>

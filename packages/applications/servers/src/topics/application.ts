@@ -1,4 +1,5 @@
-// The entry point of `halley serve topics`, a notification server with ntfy's API: its node's defaults, and its HTTP and WebSocket handlers.
+// The entry point of `halley serve topics`, a notification server with ntfy's API: its node's
+// defaults, and its HTTP and WebSocket handlers.
 import { inOrder } from '../common/http.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Ntfy } from './ntfy.ts'

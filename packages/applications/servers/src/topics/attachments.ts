@@ -1,5 +1,6 @@
-// Stores and serves the files that are attached to messages of topics. The content is stored in pieces by ../archive/archive.ts, whose
-// "upload" is a string that says where the pieces are. The file's name is a separate value.
+// Stores and serves the files that are attached to messages of topics. The content is stored in
+// pieces by ../archive/archive.ts, whose "upload" is a string that says where the pieces are. The
+// file's name is a separate value.
 import type { ServerResponse } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
@@ -61,7 +62,10 @@ export class Attachments {
   }
 }
 
-/** The `Content-Disposition` header: the file's name in ASCII for old clients, and in UTF-8 too if that differs (RFC 6266). */
+/**
+ * The `Content-Disposition` header: the file's name in ASCII for old clients, and in UTF-8 too if
+ * that differs (RFC 6266).
+ */
 function dispositionOf(name: string): string {
   const plain = name.replaceAll(/[^ -~]|["\\]/g, '_')
   const bytes = Buffer.from(name).toString('hex').replaceAll(/../g, '%$&')

@@ -1,4 +1,5 @@
-// The error responses of the application `topics`. They use the error codes of ntfy, whose API it implements.
+// The error responses of the application `topics`. They use the error codes of ntfy, whose API it
+// implements.
 import { HttpError } from '../common/http.ts'
 
 export class NtfyError extends HttpError {

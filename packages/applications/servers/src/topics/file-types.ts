@@ -1,4 +1,5 @@
-// Tells the type of an attachment from its first bytes, as ntfy does. Types that a browser would run, such as HTML and SVG, count as text.
+// Tells the type of an attachment from its first bytes, as ntfy does. Types that a browser would
+// run, such as HTML and SVG, count as text.
 import { isUtf8 } from 'node:buffer'
 
 const SIGNATURES: readonly (readonly [start: RegExp, type: string, extension: string])[] = [

@@ -1,4 +1,5 @@
-// Parses requests to ntfy's API: their parameters, which may be in headers, the query or JSON, and the message that these describe.
+// Parses requests to ntfy's API: their parameters, which may be in headers, the query or JSON, and
+// the message that these describe.
 
 import { isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
@@ -20,7 +21,10 @@ export interface Message {
   readonly actions?: readonly object[]
   readonly attachment?: Attachment
   readonly content_type?: string
-  /** The publisher's name for the message. A later message with the same name replaces it at the subscribers. */
+  /**
+   * The publisher's name for the message. A later message with the same name replaces it at the
+   * subscribers.
+   */
   readonly sequence_id?: string
   /** `message_clear` and `message_delete` concern earlier messages of that name. */
   readonly event?: string
@@ -124,7 +128,10 @@ export class Parameters {
     )
   }
 
-  /** Whether the request is for UnifiedPush, whose bodies are passed on unchanged. A Web Push request is recognized by its encoding. */
+  /**
+   * Whether the request is for UnifiedPush, whose bodies are passed on unchanged. A Web Push
+   * request is recognized by its encoding.
+   */
   get isPush(): boolean {
     return (
       this.isYes('x-unifiedpush', 'unifiedpush', 'up') ||
@@ -242,7 +249,10 @@ function afterPause(text: string, now: number): number | undefined {
   }
 }
 
-/** `8:30am`, `tomorrow, 10am`, `friday 15:00`: the next occurrence of that time. A day alone has the present time. */
+/**
+ * `8:30am`, `tomorrow, 10am`, `friday 15:00`: the next occurrence of that time. A day alone has the
+ * present time.
+ */
 function atClock(text: string, now: number): number | undefined {
   const parts = /^(?:([a-z]+)(?:,? |$))?(?:(?:at )?(\d{1,2})(?::(\d\d))?\s*(am|pm)?)?$/.exec(
     text.replace(/^at /, '')

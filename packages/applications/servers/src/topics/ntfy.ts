@@ -1,4 +1,5 @@
-// The topics' HTTP front end, which implements ntfy's API (https://docs.ntfy.sh, "Publishing" and "Subscribe via API").
+// The topics' HTTP front end, which implements ntfy's API (https://docs.ntfy.sh, "Publishing" and
+// "Subscribe via API").
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
@@ -27,13 +28,19 @@ import type { Entry } from './topic.ts'
 import { idAt, KEPT_MS, type Since, Topics, timeOf } from './topics.ts'
 
 const TOPIC = '[-_A-Za-z0-9]{1,64}'
-/** `/TOPIC,TOPIC/ACTION`, such as `/a,b/json`. To publish, delete or clear (`/clear`, `/read`), the second part may name a message instead. */
+/**
+ * `/TOPIC,TOPIC/ACTION`, such as `/a,b/json`. To publish, delete or clear (`/clear`, `/read`), the
+ * second part may name a message instead.
+ */
 const PATH = new RegExp(`^/(${TOPIC}(?:,${TOPIC})*)(?:/(${TOPIC})(/clear|/read)?)?$`)
 const PUBLISH = /^(publish|send|trigger)$/
 /** The topics that ntfy's apps make up for UnifiedPush. */
 const ENDPOINT = /^\/up[A-Za-z0-9]{12}$/
 const ID = /^[0-9a-z]{16}$/
-/** Message ids from a real ntfy server. ntfy sends all messages to a client that names an unknown id. */
+/**
+ * Message ids from a real ntfy server. ntfy sends all messages to a client that names an unknown
+ * id.
+ */
 const FOREIGN_ID = /^[-_A-Za-z0-9]{12}$/
 /** The names of the parameter with which a subscriber asks only for the messages so far. */
 const POLL = ['x-poll', 'poll', 'po']
@@ -54,7 +61,10 @@ interface StreamEvent extends Partial<Message> {
   readonly expires?: number
 }
 
-/** How each kind of stream writes an event. `latest`: the id that a browser sends when it reconnects. */
+/**
+ * How each kind of stream writes an event. `latest`: the id that a browser sends when it
+ * reconnects.
+ */
 const FORMATS: Record<
   string,
   readonly [type: string, write: (event: StreamEvent, latest: string) => string]
@@ -114,7 +124,8 @@ export class Ntfy {
 
   /** Answers a request for a WebSocket. */
   async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
-    // Node 26 passes a stand-in for the socket while it still parses the request's body. No WebSocket client sends a body.
+    // Node 26 passes a stand-in for the socket while it still parses the request's body. No
+    // WebSocket client sends a body.
     if (socket !== request.socket) return void socket.destroy()
     // Used to send an HTTP error if this path has no WebSocket.
     const response = new ServerResponse(request)
@@ -142,7 +153,8 @@ export class Ntfy {
       }
       return void response.writeHead(200, allowed).end()
     }
-    // A browser's WebSocket or EventSource cannot send the header, so ntfy also takes it in the query.
+    // A browser's WebSocket or EventSource cannot send the header, so ntfy also takes it in the
+    // query.
     const authorization =
       request.headers.authorization ?? Buffer.from(parameters.get('auth'), 'base64url').toString()
     const check = (right: Right, ...topics: readonly string[]) => {
@@ -214,7 +226,10 @@ export class Ntfy {
     return this.#store(response, topic, message, timeFor(parameters, Date.now()))
   }
 
-  /** Publishes a message at the time `at`, or at once. It replaces a scheduled message with the same name (`sequence_id`). */
+  /**
+   * Publishes a message at the time `at`, or at once. It replaces a scheduled message with the same
+   * name (`sequence_id`).
+   */
   async #store(
     response: ServerResponse,
     topic: string,
@@ -227,7 +242,10 @@ export class Ntfy {
     send(response, toEvent(topic, { id, text }))
   }
 
-  /** Reads the body as a message text, or as a file if it is long, binary or named. The body of a UnifiedPush request stays as it is. */
+  /**
+   * Reads the body as a message text, or as a file if it is long, binary or named. The body of a
+   * UnifiedPush request stays as it is.
+   */
   async #receive(request: IncomingMessage, parameters: Parameters): Promise<Body> {
     const hasUrl = parameters.get(...ATTACH) !== ''
     const name = hasUrl ? '' : parameters.get(...FILENAME)
@@ -244,7 +262,8 @@ export class Ntfy {
     if (parameters.isPush) return first
     if (name === '' && size <= LARGEST && isUtf8(first)) return first.toString()
     if (hasUrl) throw new NtfyError(400, 40011, 'message must be UTF-8 encoded')
-    // Validates the parameters first, so that a request that will be refused does not store its file.
+    // Validates the parameters first, so that a request that will be refused does not store its
+    // file.
     messageOf(parameters, '')
     if ((timeFor(parameters, Date.now()) ?? 0) > Date.now() + FILE_MS)
       throw new NtfyError(400, 40015, 'the attachment would expire before the message is published')
@@ -312,7 +331,8 @@ export class Ntfy {
       readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
       const event = toEvent(topic, entry)
-      // A message that was published without caching has no expiry, and goes only to those who were connected.
+      // A message that was published without caching has no expiry, and goes only to those who were
+      // connected.
       const isWithheld = isMissed && event.expires === undefined
       if (!isWithheld && passes(event)) await write(event, position())
     }
@@ -386,7 +406,8 @@ function send(response: ServerResponse, body: object): void {
 
 /** Which earlier messages the subscriber wants. */
 function sinceOf(parameters: Parameters): Since {
-  // A reconnecting browser adds Last-Event-ID to its original query, so the header takes precedence.
+  // A reconnecting browser adds Last-Event-ID to its original query, so the header takes
+  // precedence.
   const since = parameters.get('last-event-id', 'x-since', 'since', 'si')
   if (since === '') return parameters.isYes(...POLL) ? 'all' : 'none'
   if (since === 'all' || since === 'none' || since === 'latest') return since

@@ -1,8 +1,12 @@
-// A topic: a row for each message of the last 12 hours, and for each scheduled one. A timer publishes those.
+// A topic: a row for each message of the last 12 hours, and for each scheduled one. A timer
+// publishes those.
 import { comet, Refusal } from 'halley-dht/object'
 
 export interface Entry {
-  /** The time in milliseconds as 8 base-36 digits, followed by the publisher's random suffix. So ids sort by time. */
+  /**
+   * The time in milliseconds as 8 base-36 digits, followed by the publisher's random suffix. So ids
+   * sort by time.
+   */
   id: string
   /** The message as JSON. */
   text: string
@@ -31,7 +35,10 @@ export default class Topic {
     return this.#add(comet.getSystemTime(), suffix, text)
   }
 
-  /** Replaces the scheduled message of that name. Returns the id that it will have, unless another message immediately precedes it. */
+  /**
+   * Replaces the scheduled message of that name. Returns the id that it will have, unless another
+   * message immediately precedes it.
+   */
   schedule(suffix: string, text: string, at: number, name?: string) {
     const id = digitsOf(at) + suffix
     this.#cancel(name ?? id)
@@ -58,8 +65,8 @@ export default class Topic {
   }
 
   /**
-   * See ../old-data/topic-shelves.ts. A message with a name is a scheduled one. Without a message, all have
-   * been adopted.
+   * See ../old-data/topic-shelves.ts. A message with a name is a scheduled one. Without a message,
+   * all have been adopted.
    */
   adopt(entry?: Entry, name?: string) {
     if (this.isAdopted) return

@@ -1,4 +1,5 @@
-// The client side of topic.ts: publishes messages to the topics in a Halley network, and reads them, through any node.
+// The client side of topic.ts: publishes messages to the topics in a Halley network, and reads
+// them, through any node.
 import { randomBytes } from 'node:crypto'
 import type { Remote } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
@@ -10,18 +11,26 @@ import type { Entry } from './topic.ts'
 /** The retention time of messages. */
 export const KEPT_MS = 12 * 3_600_000
 
-/** A reader gets its messages in batches of about this many characters, so one that is slow or has stopped keeps little in memory. */
+/**
+ * A reader gets its messages in batches of about this many characters, so one that is slow or has
+ * stopped keeps little in memory.
+ */
 const BATCH_CHARACTERS = 64_000
 
 const code = await readObject(new URL('./topic.ts', import.meta.url))
 
-/** Which earlier messages a reader wants: all, none, the last one, those since a time (ms), or those after these ids. */
+/**
+ * Which earlier messages a reader wants: all, none, the last one, those since a time (ms), or those
+ * after these ids.
+ */
 export type Since = 'all' | 'none' | 'latest' | number | readonly string[]
 
 /** A batch of messages for a reader. */
 export interface News {
   readonly entries: readonly Entry[]
-  /** The id from which the reader could resume, as of before these entries. Empty if there is none. */
+  /**
+   * The id from which the reader could resume, as of before these entries. Empty if there is none.
+   */
   readonly position: string
   /** Whether the next batch continues this one, with messages that were already there. */
   readonly hasMore: boolean
@@ -57,7 +66,10 @@ export class Topics {
     return batchAfter(after, (id) => topic.after(id, true))
   }
 
-  /** Yields the missed messages, and then each new message until the signal is aborted. A batch may be empty. */
+  /**
+   * Yields the missed messages, and then each new message until the signal is aborted. A batch may
+   * be empty.
+   */
   async *read(name: string, since: Since, signal: AbortSignal): AsyncGenerator<News, void, void> {
     const topic = await this.#open(name)
     let position: string | undefined
@@ -66,11 +78,13 @@ export class Topics {
       'recent',
       signal
     )) {
-      // A reader that has begun waits for the network. A new one is better told to try another machine.
+      // A reader that has begun waits for the network. A new one is better told to try another
+      // machine.
       if (error !== undefined && position === undefined) throw error
       if (error !== undefined) continue
       let after: string = position ?? (await startOf(topic, since, recent))
-      // The watch reports only the latest messages. If they do not reach back to `after`, the topic is read page by page.
+      // The watch reports only the latest messages. If they do not reach back to `after`, the topic
+      // is read page by page.
       const isCovered = (recent[0]?.id ?? '') <= after
       // A slow reader of a busy topic would never get to an end that moves.
       const end = (isCovered ? recent : await topic.recent()).at(-1)?.id ?? ''
@@ -100,7 +114,10 @@ export function timeOf(id: string): number {
   return Number.parseInt(id.slice(0, 8), 36)
 }
 
-/** An id for a reader that has all messages up to this time. An id is the time as 8 digits of base 36, and a random suffix. */
+/**
+ * An id for a reader that has all messages up to this time. An id is the time as 8 digits of base
+ * 36, and a random suffix.
+ */
 export function idAt(time: number): string {
   const bounded = Math.min(Math.max(time, 0), 36 ** 8 - 1)
   return `${bounded.toString(36).padStart(8, '0')}zzzzzzzz`

@@ -1,4 +1,5 @@
-// The entry point of `halley serve web-cache`, a caching reverse proxy whose machines share pages: its options, its node's defaults and its HTTP handlers.
+// The entry point of `halley serve web-cache`, a caching reverse proxy whose machines share pages:
+// its options, its node's defaults and its HTTP handlers.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'

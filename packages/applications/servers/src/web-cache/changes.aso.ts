@@ -1,5 +1,6 @@
-// The pages that clients have lately changed, with a POST for example. All proxies watch this list, and drop them from their memory.
-// Unlike a purge, a change that falls off the list costs the site nothing: a proxy that has missed it reads its pages from the network again.
+// The pages that clients have lately changed, with a POST for example. All proxies watch this list,
+// and drop them from their memory. Unlike a purge, a change that falls off the list costs the site
+// nothing: a proxy that has missed it reads its pages from the network again.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Changes {

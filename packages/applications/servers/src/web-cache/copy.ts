@@ -1,4 +1,5 @@
-// A page in this proxy's memory, and how a client is answered from it: in whole, with a range, or with 304.
+// A page in this proxy's memory, and how a client is answered from it: in whole, with a range, or
+// with 304.
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { rangeOf } from '../common/http.ts'
 import { dateOf, type Fields, field, only, without } from './fields.ts'
@@ -10,9 +11,15 @@ const REPEATED = /^(?:cache-control|content-location|date|etag|expires|last-modi
 export class Copy {
   readonly policy: Policy
   readonly body: Buffer
-  /** Identifies the variant: what the page's request had in the header fields that select it, such as those in `Vary`. */
+  /**
+   * Identifies the variant: what the page's request had in the header fields that select it, such
+   * as those in `Vary`.
+   */
   readonly variant: string
-  /** The site's count of purges when the page was requested, or when it was last found to be unaffected. */
+  /**
+   * The site's count of purges when the page was requested, or when it was last found to be
+   * unaffected.
+   */
   purges: number
   readonly #fields: Fields
 

@@ -1,11 +1,15 @@
-// The web cache's machines that are up, for its DNS server (dns.ts). Each writes its address and network coordinates into a shared list (proxies.aso.ts).
+// The web cache's machines that are up, for its DNS server (dns.ts). Each writes its address and
+// network coordinates into a shared list (proxies.aso.ts).
 import { type Coordinate, distance, type HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { ownAddresses, update } from '../common/front-end.ts'
 import type { Proxies } from './proxies.aso.ts'
 
 const RENEW_MS = 20_000
-/** Round-trip thresholds, like the cluster levels of the Coral CDN. The proxies within the first threshold that has any count as near. */
+/**
+ * Round-trip thresholds, like the cluster levels of the Coral CDN. The proxies within the first
+ * threshold that has any count as near.
+ */
 const LEVELS_MS = [20, 60, Number.POSITIVE_INFINITY]
 const ANSWERS = 4
 
@@ -27,7 +31,10 @@ export class Directory {
     void this.#renew()
   }
 
-  /** The addresses of the nearest proxies that are up, in any order. @param levels thresholds of distance */
+  /**
+   * The addresses of the nearest proxies that are up, in any order.
+   * @param levels thresholds of distance
+   */
   nearest(levels: readonly number[] = LEVELS_MS): string[] {
     const own = this.#node.coordinates()
     const away = new Set(this.#node.peers().flatMap(({ id, connected }) => (connected ? [] : [id])))

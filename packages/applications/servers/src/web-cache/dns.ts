@@ -1,5 +1,6 @@
-// An authoritative DNS server that answers the name of each site with the nearest proxies, by UDP and TCP (RFC 1035, 2308, 6891, 7766).
-// A site is a zone with two names: its own, and `ns` below it for the machines that run this server.
+// An authoritative DNS server that answers the name of each site with the nearest proxies, by UDP
+// and TCP (RFC 1035, 2308, 6891, 7766). A site is a zone with two names: its own, and `ns` below it
+// for the machines that run this server.
 import { once } from 'node:events'
 import { createServer, isIPv4, type Socket } from 'node:net'
 import { hasDescriptorsFor } from '@halley/network/machine'
@@ -23,7 +24,9 @@ export interface Zones {
   readonly servers: Pick<Directory, 'nearest'>
 }
 
-/** For how long resolvers keep an answer, so a machine that is down is named for about this long. */
+/**
+ * For how long resolvers keep an answer, so a machine that is down is named for about this long.
+ */
 const SECONDS = 20
 const NS_SECONDS = 3_600
 

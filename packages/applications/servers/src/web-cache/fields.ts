@@ -1,5 +1,5 @@
-// Reads and filters HTTP header fields (RFC 9110). They stay as Node.js gives them in `rawHeaders`, so that order, letter case and repeated
-// fields pass through the proxy unchanged.
+// Reads and filters HTTP header fields (RFC 9110). They stay as Node.js gives them in `rawHeaders`,
+// so that order, letter case and repeated fields pass through the proxy unchanged.
 
 /** Names and values, alternating. */
 export type Fields = readonly string[]
@@ -28,7 +28,10 @@ export function without(fields: Fields, names: RegExp): string[] {
   return only(fields, (name) => !names.test(name))
 }
 
-/** The fields that a proxy passes on. `Connection` cannot remove `Content-Length`, because the next hop would misread the body. */
+/**
+ * The fields that a proxy passes on. `Connection` cannot remove `Content-Length`, because the next
+ * hop would misread the body.
+ */
 export function endToEnd(fields: Fields): string[] {
   const named = tokens(field(fields, 'connection'))
   const kept = only(
@@ -50,7 +53,10 @@ export function tokens(list = ''): string[] {
     .filter((token) => token !== '')
 }
 
-/** The directives of `Cache-Control` by their names in lower case. A comma between quotes separates nothing, and the first of two counts. */
+/**
+ * The directives of `Cache-Control` by their names in lower case. A comma between quotes separates
+ * nothing, and the first of two counts.
+ */
 export function directives(list = ''): Map<string, string> {
   const found = new Map<string, string>()
   for (const member of list.match(/(?:[^,"]|"(?:[^"\\]|\\.?)*(?:"|$))+/g) ?? []) {
@@ -76,7 +82,10 @@ const DATES = [
   String.raw`[a-z]{3} (?<month>[a-z]{3}) (?<day>[ \d]\d) ${TIME} (?<year>\d{4})`
 ].map((form) => new RegExp(`^${form}$`, 'i'))
 
-/** The time of an HTTP-date, or undefined. `Date.parse` is not used, because it finds a date in "0" and in almost any other text. */
+/**
+ * The time of an HTTP-date, or undefined. `Date.parse` is not used, because it finds a date in "0"
+ * and in almost any other text.
+ */
 export function dateOf(text = ''): number | undefined {
   const form = DATES.find((one) => one.test(text))
   const { day, month = '', year = '', time = '' } = form?.exec(text)?.groups ?? {}

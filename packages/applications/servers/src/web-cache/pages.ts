@@ -1,10 +1,13 @@
-// The pages of one site as this proxy knows them: those in its memory, those that all proxies share (shelves.ts), and which of them were
-// purged or changed. The network is only ever a shortcut. If it fails or is slow, a page counts as unknown, and the site is asked.
+// The pages of one site as this proxy knows them: those in its memory, those that all proxies share
+// (shelves.ts), and which of them were purged or changed. The network is only ever a shortcut. If
+// it fails or is slow, a page counts as unknown, and the site is asked.
 //
 // All proxies watch two objects of the site, which make copies invalid:
 //
-//   purges    numbered 1 to `count`. A copy is void if its own `purges` is below `all`, or below the number of a purged path that covers it
-//   changes   short hashes of the pages that clients have lately changed, with a POST for example. Each proxy drops those from its memory
+//   purges    numbered 1 to `count`. A copy is void if its own `purges` is below `all`, or below
+//             the number of a purged path that covers it
+//   changes   short hashes of the pages that clients have lately changed, with a POST for example.
+//             Each proxy drops those from its memory
 import { hash } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { GetResult, HalleyError, HalleyNode } from 'halley-dht'
@@ -17,7 +20,10 @@ import type { Fields } from './fields.ts'
 import type { Purges } from './purges.aso.ts'
 import type { Shelves } from './shelves.ts'
 
-/** The size of the cache in memory, what a copy takes besides its body, and how many variants of a page it keeps. */
+/**
+ * The size of the cache in memory, what a copy takes besides its body, and how many variants of a
+ * page it keeps.
+ */
 const REMEMBERED_BYTES = 64 * 1024 * 1024
 const OVERHEAD_BYTES = 4_000
 const VARIANTS = 16
@@ -30,7 +36,10 @@ export const PURGE_MS = 5_000
 /** After a failure the network is left alone for this long. */
 const REST_MS = 5_000
 
-/** Limits for a slow network: the pages being written to it, and the changes that wait to be announced. Further ones do not reach other proxies. */
+/**
+ * Limits for a slow network: the pages being written to it, and the changes that wait to be
+ * announced. Further ones do not reach other proxies.
+ */
 const WRITES = 32
 const CHANGES = 10_000
 const CHANGES_AT_ONCE = 100
@@ -41,7 +50,10 @@ const [purgesCode, changesCode] = await Promise.all(
 
 export type Store = Pick<HalleyNode, 'put' | 'watch' | 'ordered'>
 
-/** The counts of purges and changes when a page was requested from the site. The response is kept only if the page has not changed since. */
+/**
+ * The counts of purges and changes when a page was requested from the site. The response is kept
+ * only if the page has not changed since.
+ */
 export interface Moment {
   readonly purges: number
   readonly changes: number
@@ -65,7 +77,10 @@ export class Pages {
   readonly #paths = new Map<string, string>()
   #purges: Purges = { count: 0, all: 0, paths: {} }
   readonly #hasPurges = Promise.withResolvers<void>()
-  /** Counts the changes that this proxy has heard of. For counts up to `#unsureUntil` it no longer knows the page, so any page may have changed. */
+  /**
+   * Counts the changes that this proxy has heard of. For counts up to `#unsureUntil` it no longer
+   * knows the page, so any page may have changed.
+   */
   #changes = 0
   #unsureUntil = 0
   /** The value of `#changes` at each page's last change, by its short hash. */
@@ -73,7 +88,10 @@ export class Pages {
     max: CHANGES,
     dispose: (at, _, why) => why === 'evict' && this.#doubt(at)
   })
-  /** Paths that clients have changed here, while the network may still have their former pages. Each has the count of its last change. */
+  /**
+   * Paths that clients have changed here, while the network may still have their former pages. Each
+   * has the count of its last change.
+   */
   readonly #unannounced = new Map<string, number>()
   #writes = 0
   #restUntil = 0
@@ -120,7 +138,9 @@ export class Pages {
     return this.remembered(path, request)
   }
 
-  /** Keeps a page, and shares it unless each use needs a request to the site anyway. Never rejects. */
+  /**
+   * Keeps a page, and shares it unless each use needs a request to the site anyway. Never rejects.
+   */
   async keep(path: string, copy: Copy, since: Moment): Promise<void> {
     if (!this.#remember(path, copy, since) || !copy.policy.hasLifetime || this.#writes === WRITES)
       return
@@ -133,8 +153,9 @@ export class Pages {
   }
 
   /**
-   * Takes the lease on fetching a page, and returns the function that releases it. If another proxy holds the lease, this waits until it is
-   * released, and returns undefined. The lease is an ordered object, because an always-writable one could have two holders.
+   * Takes the lease on fetching a page, and returns the function that releases it. If another proxy
+   * holds the lease, this waits until it is released, and returns undefined. The lease is an
+   * ordered object, because an always-writable one could have two holders.
    */
   async lease(path: string): Promise<(() => Promise<unknown>) | undefined> {
     const { ordered } = this.#node
@@ -155,7 +176,10 @@ export class Pages {
     return undefined
   }
 
-  /** Purges a path at all proxies. A trailing `*` makes it a prefix. @throws if the network fails; this proxy's memory is purged even so */
+  /**
+   * Purges a path at all proxies. A trailing `*` makes it a prefix.
+   * @throws if the network fails; this proxy's memory is purged even so
+   */
   async purge(path: string): Promise<void> {
     const { count } = this.#purges
     const isSeen = ({ all, paths }: Purges): boolean => Math.max(all, paths[path] ?? 0) > count
@@ -262,7 +286,10 @@ export class Pages {
     return true
   }
 
-  /** Whether a purge since the copy was fetched concerns it. If none does, the copy notes that, so that the next check is quick. */
+  /**
+   * Whether a purge since the copy was fetched concerns it. If none does, the copy notes that, so
+   * that the next check is quick.
+   */
   #isPurged(copy: Copy, path: string): boolean {
     const { count, all, paths } = this.#purges
     if (copy.purges >= count) return false
@@ -299,7 +326,10 @@ export async function inTime<T>(patienceMs: number, act: () => Promise<T>): Prom
   }
 }
 
-/** Whether a purge concerns a page, however either is escaped. A purge without a query concerns the page with any query. */
+/**
+ * Whether a purge concerns a page, however either is escaped. A purge without a query concerns the
+ * page with any query.
+ */
 function covers(purged: string, path: string): boolean {
   if (purged.endsWith('*')) return unescaped(path).startsWith(unescaped(purged.slice(0, -1)))
   return unescaped(purged.includes('?') ? path : withoutQuery(path)) === unescaped(purged)
@@ -330,7 +360,10 @@ function shortHash(path: string): string {
   return hash('sha256', path, 'base64url').slice(0, 12)
 }
 
-/** Releases with different code may have created a list on both sides of a partition. Updates go to its last sibling. */
+/**
+ * Releases with different code may have created a list on both sides of a partition. Updates go to
+ * its last sibling.
+ */
 function listOf<List>(state: GetResult<List>): List | undefined {
   return (state.siblings?.at(-1) ?? state).value
 }

@@ -1,4 +1,5 @@
-// Decides from the header fields alone what a shared cache may store, and when it may answer from it (RFC 9111, 5861 and 9213).
+// Decides from the header fields alone what a shared cache may store, and when it may answer from
+// it (RFC 9111, 5861 and 9213).
 import {
   dateOf,
   directives,
@@ -34,8 +35,9 @@ const STALE_IF_ERROR_MS = 86_400_000
 const OF_THE_BODY = /^(?:content-(?:length|encoding|range|md5|digest)|etag|set-cookie)$/
 
 /**
- * Web frameworks take the host, the path or the method from these headers, and rarely say so in `Vary`. They always select a variant here.
- * Otherwise one client could have a page cached for everybody, with links that lead to that client's own server.
+ * Web frameworks take the host, the path or the method from these headers, and rarely say so in
+ * `Vary`. They always select a variant here. Otherwise one client could have a page cached for
+ * everybody, with links that lead to that client's own server.
  */
 const OVERRIDES =
   /^(?:forwarded|x-(?:forwarded-(?:host|server|proto|scheme|ssl|port|prefix)|host|original-url|rewrite-url|http-method(?:-override)?|method-override))$/
@@ -78,7 +80,8 @@ export class Policy {
     const control = this.#control
     if (control.has('no-store') || control.has('private') || NEVER_STORED.has(status)) return false
     if (this.#varies.includes('*') || field(fields, 'set-cookie') !== undefined) return false
-    // Without the site's explicit permission, a request with a cookie is not stored: many sites say nothing about pages that depend on one.
+    // Without the site's explicit permission, a request with a cookie is not stored: many sites say
+    // nothing about pages that depend on one.
     const isAllowed =
       control.has('public') || (this.#explicitMs !== undefined && this.#lifetimeMs > 0)
     if (!isAllowed && (field(request, 'cookie') !== undefined || !HEURISTIC.has(status)))
@@ -93,7 +96,8 @@ export class Policy {
 
   /** What the request has in the fields that select the variant. */
   variantOf(request: Fields): string {
-    // Every request names its protocol. With plain HTTP and nothing else, it gets the page without variants, which is stored more cheaply.
+    // Every request names its protocol. With plain HTTP and nothing else, it gets the page without
+    // variants, which is stored more cheaply.
     const isPlain = field(request, 'x-forwarded-proto') === 'http'
     const overrides = only(
       request,
@@ -157,7 +161,9 @@ export class Policy {
     ]
   }
 
-  /** The policy after a 304. Fields that the 304 does not repeat stay as they were, except the age. */
+  /**
+   * The policy after a 304. Fields that the 304 does not repeat stay as they were, except the age.
+   */
   confirmedBy({ fields, askedAt, answeredAt }: Head): Policy {
     const updates = without(fields, OF_THE_BODY)
     const kept = only(
@@ -173,7 +179,10 @@ export class Policy {
   }
 }
 
-/** `CDN-Cache-Control` replaces `Cache-Control` and `Expires`, but only if it is a well-formed structured field, without a quoted age: `max-age="60"`. */
+/**
+ * `CDN-Cache-Control` replaces `Cache-Control` and `Expires`, but only if it is a well-formed
+ * structured field, without a quoted age: `max-age="60"`.
+ */
 function cdnDirectives(text = ''): Map<string, string> | undefined {
   const member = /^[a-z*][a-z\d_.*-]*(?:=(?:"[^"\\]*"|[\w.*:/?-]+))?$/
   const isWellFormed =

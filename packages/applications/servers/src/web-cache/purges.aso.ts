@@ -1,4 +1,5 @@
-// A web site's purge list, which all proxies watch. Purges are numbered, so that no clock decides which copy is too old.
+// A web site's purge list, which all proxies watch. Purges are numbered, so that no clock decides
+// which copy is too old.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Purges {

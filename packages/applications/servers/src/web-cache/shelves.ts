@@ -1,8 +1,12 @@
-// Stores the pages that all proxies of the web cache share, in the Halley network. They are kept in a fixed number of slots, so disk use is
-// bounded whatever clients ask for, and no garbage collection is needed. A page replaces whatever was in its slots. A shelf is the slots of one size.
+// Stores the pages that all proxies of the web cache share, in the Halley network. They are kept in
+// a fixed number of slots, so disk use is bounded whatever clients ask for, and no garbage
+// collection is needed. A page replaces whatever was in its slots. A shelf is the slots of one
+// size.
 //
-//   web-cache/head/<slot>            the head of a page. The slot follows from its address; a variant has a second one
-//   web-cache/body/<size>/<slot>     a piece of its body, on the shelf for pieces of up to that size. The slots follow from its hash
+//   web-cache/head/<slot>            the head of a page. The slot follows from its address; a
+//                                    variant has a second one
+//   web-cache/body/<size>/<slot>     a piece of its body, on the shelf for pieces of up to that
+//                                    size. The slots follow from its hash
 import { hash, randomUUID } from 'node:crypto'
 import type { HalleyNode } from 'halley-dht'
 import { Copy } from './copy.ts'
@@ -27,10 +31,16 @@ const KEPT = '7d'
 
 interface Stored {
   readonly address: string
-  /** A random id that the current variants of a page share. Variants from before a change of the page have another, and are no longer found. */
+  /**
+   * A random id that the current variants of a page share. Variants from before a change of the
+   * page have another, and are no longer found.
+   */
   readonly edition: string
   readonly head: Head
-  /** What the request had in the fields that select the response, such as those in `Vary`. Empty for a page without variants over plain HTTP. */
+  /**
+   * What the request had in the fields that select the response, such as those in `Vary`. Empty for
+   * a page without variants over plain HTTP.
+   */
   readonly variant: string
   /** The site's count of purges when this copy was last known to be unaffected by them. */
   readonly purges: number
@@ -43,7 +53,10 @@ export type Store = Pick<HalleyNode, 'get' | 'set' | 'delete'>
 export class Shelves {
   readonly #node: Store
   readonly #bytes: number
-  /** Bodies that this proxy has read or written. A page that the site confirms keeps its body, which is then not written again. */
+  /**
+   * Bodies that this proxy has read or written. A page that the site confirms keeps its body, which
+   * is then not written again.
+   */
   readonly #shelved = new WeakMap<Buffer, string>()
 
   /** @param bytes the room for all pages. All proxies must have the same */
@@ -52,9 +65,13 @@ export class Shelves {
     this.#bytes = bytes
   }
 
-  /** The variant of a page that suits the request. @param known a copy whose body need not be read if it is the same */
+  /**
+   * The variant of a page that suits the request.
+   * @param known a copy whose body need not be read if it is the same
+   */
   async read(address: string, request: Fields, known?: Copy): Promise<Copy | undefined> {
-    // The head under the address says which request fields select a variant, and under which edition the other variants are.
+    // The head under the address says which request fields select a variant, and under which
+    // edition the other variants are.
     let stored = await this.#head(address, address)
     const variant = stored && new Policy(stored.head).variantOf(request)
     if (stored !== undefined && stored.variant !== variant)
@@ -80,8 +97,9 @@ export class Shelves {
         await this.#node.set(key, new Uint8Array(body.subarray(from, to)), { ttl: KEPT })
     this.#shelved.set(body, digest)
     const own = `${edition} ${variant}`
-    // A page without variants is stored only under its address. A variant is stored under its own name, and also under the address, where `read`
-    // begins. But it must not replace a page without variants there, such as the plain HTTP one.
+    // A page without variants is stored only under its address. A variant is stored under its own
+    // name, and also under the address, where `read` begins. But it must not replace a page without
+    // variants there, such as the plain HTTP one.
     for (const name of variant === '' ? [address] : first?.variant === '' ? [own] : [own, address])
       await this.#node.set(this.#headKey(name), text, { ttl: KEPT })
   }
@@ -92,7 +110,10 @@ export class Shelves {
       await this.#node.delete(this.#headKey(address))
   }
 
-  /** @param name decides the slot: the address, or the edition and the variant. The slot may hold another page, which counts as none */
+  /**
+   * @param name decides the slot: the address, or the edition and the variant. The slot may hold
+   *   another page, which counts as none
+   */
   async #head(address: string, name: string): Promise<Stored | undefined> {
     const { value } = await this.#node.get(this.#headKey(name))
     const stored = typeof value === 'string' ? (JSON.parse(value) as Stored) : undefined

@@ -1,4 +1,5 @@
-// The web cache's client for a site's origin server, the web server behind the cache. Requests, responses and WebSockets pass through as streams.
+// The web cache's client for a site's origin server, the web server behind the cache. Requests,
+// responses and WebSockets pass through as streams.
 import {
   Agent,
   type ClientRequest,
@@ -12,7 +13,10 @@ import { forwardedFor, protocolOf } from '../common/forwarded.ts'
 import { endToEnd, type Fields, field, without } from './fields.ts'
 import type { Head } from './policy.ts'
 
-/** The site may be silent for at least this long within its response, because an event stream may have long pauses. */
+/**
+ * The site may be silent for at least this long within its response, because an event stream may
+ * have long pauses.
+ */
 const BODY_MS = 600_000
 /** Many servers close an idle connection after 5 s. */
 const IDLE_MS = 4_000
@@ -48,7 +52,10 @@ export class Site {
     this.#target = { protocol, hostname: this.host, port, agent, timeout: timeoutMs }
   }
 
-  /** The fields with which a client's request goes to the site. `Host` loses its port, which is not part of a page's name here. */
+  /**
+   * The fields with which a client's request goes to the site. `Host` loses its port, which is not
+   * part of a page's name here.
+   */
   fieldsOf(incoming: IncomingMessage): string[] {
     const passed = withProtocol(incoming, endToEnd(incoming.rawHeaders))
     const own = without(passed, /^(?:host|expect|x-forwarded-for)$/)
@@ -57,7 +64,8 @@ export class Site {
 
   /**
    * @param client gets the interim responses, and the body of its request is sent along
-   * @param isAlone no other client has a use for the response, so the request ends when this one leaves
+   * @param isAlone no other client has a use for the response, so the request ends when this one
+   *   leaves
    */
   ask(
     method: string,
@@ -127,7 +135,10 @@ export class Site {
   }
 }
 
-/** The fields of a request, with the protocol that its client has used. That selects a variant, so HTTPS never gets the redirect for HTTP. */
+/**
+ * The fields of a request, with the protocol that its client has used. That selects a variant, so
+ * HTTPS never gets the redirect for HTTP.
+ */
 export function withProtocol(
   incoming: IncomingMessage,
   fields: Fields = incoming.rawHeaders
@@ -167,7 +178,10 @@ export function relayHead({ head, body }: Answer, client: ServerResponse, how: s
   if (!body.complete && body.readableLength === 0) client.flushHeaders()
 }
 
-/** Sends the rest of the body at the client's pace. If the site breaks off, so does the proxy, and the client notices. */
+/**
+ * Sends the rest of the body at the client's pace. If the site breaks off, so does the proxy, and
+ * the client notices.
+ */
 export function relayBody(body: IncomingMessage, client: ServerResponse): void {
   if (client.destroyed || body.errored) {
     body.destroy()

@@ -1,5 +1,6 @@
-// The front end: a streaming reverse proxy for one site, with a cache beside it. The site's response reaches the client as it arrives, and a
-// copy is kept if its header fields allow that (policy.ts).
+// The front end: a streaming reverse proxy for one site, with a cache beside it. The site's
+// response reaches the client as it arrives, and a copy is kept if its header fields allow that
+// (policy.ts).
 //
 //   request ──► not a plain GET or HEAD ─────────────────────────────────────────────────────────► the site
 //      └──► a fresh copy in memory ──► answered
@@ -7,8 +8,9 @@
 //      └──► another client is fetching it ──► waits for that ──► a copy, or ─────────────────────► the site
 //      └──► looks in the network ──► takes the lease, or waits for its holder ──► a copy, or ────► the site
 //
-// Several proxies serve one site. `Pages` has this proxy's copies in memory (`remembered`), and those that all share in Halley (`find`). The lease on a path
-// lets one proxy fetch it for all. `forget` drops a page here, and `changed` at every proxy.
+// Several proxies serve one site. `Pages` has this proxy's copies in memory (`remembered`), and
+// those that all share in Halley (`find`). The lease on a path lets one proxy fetch it for all.
+// `forget` drops a page here, and `changed` at every proxy.
 import { lookup } from 'node:dns/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { LRUCache } from 'lru-cache'
@@ -24,7 +26,10 @@ import { type Answer, hasBody, relayBody, relayHead, type Site, withProtocol } f
 const CONDITIONS = /^(?:if-(?:none-match|modified-since|range)|range)$/
 const SAFE = /^(?:GET|HEAD|OPTIONS|TRACE)$/
 
-/** For this long, and for this many paths, clients do not wait for each other at a path whose last response was uncacheable. */
+/**
+ * For this long, and for this many paths, clients do not wait for each other at a path whose last
+ * response was uncacheable.
+ */
 const UNCACHEABLE = { ttl: 120_000, max: 10_000, maxSize: 4_000_000 }
 
 /** A body that takes longer is a stream, and is not kept. */
@@ -78,7 +83,10 @@ export class WebCache {
     }
   }
 
-  /** Answers from the copy if it may be used without waiting for the site, and returns whether it did. */
+  /**
+   * Answers from the copy if it may be used without waiting for the site, and returns whether it
+   * did.
+   */
   #serves(copy: Copy | undefined, client: ServerResponse): boolean {
     if (copy === undefined) return false
     const { url: path = '', headers } = client.req
@@ -90,7 +98,10 @@ export class WebCache {
     return true
   }
 
-  /** Serves a request that has no usable copy in memory. It waits up to twice for another client's fetch of the page, and otherwise fetches. */
+  /**
+   * Serves a request that has no usable copy in memory. It waits up to twice for another client's
+   * fetch of the page, and otherwise fetches.
+   */
   async #miss(client: ServerResponse): Promise<void> {
     const { url: path = '', method, headers } = client.req
     const fields = withProtocol(client.req)
@@ -119,7 +130,10 @@ export class WebCache {
     }
   }
 
-  /** Whether no other client's request can answer this one: the page is always revalidated, or this client insists on it. */
+  /**
+   * Whether no other client's request can answer this one: the page is always revalidated, or this
+   * client insists on it.
+   */
   #needsOwnRequest(path: string, known: Copy | undefined): boolean {
     if (known === undefined) return this.#uncacheable.has(withoutQuery(path))
     return !known.policy.hasLifetime || isFresh(known)
@@ -133,7 +147,9 @@ export class WebCache {
     )
   }
 
-  /** Fetches a page for all proxies, unless `isDone` accepts the copy that another one has fetched. */
+  /**
+   * Fetches a page for all proxies, unless `isDone` accepts the copy that another one has fetched.
+   */
   async #inTurn(
     path: string,
     request: Fields,
@@ -160,13 +176,15 @@ export class WebCache {
   }
 
   /**
-   * Asks the site, answers the client, and keeps the page if it may. The outcomes, in order: an error, for which a stale copy may stand in;
-   * a 304 that confirms the stale copy; a new response. Resolves when the page is shared, or known to be uncacheable.
+   * Asks the site, answers the client, and keeps the page if it may. The outcomes, in order: an
+   * error, for which a stale copy may stand in; a 304 that confirms the stale copy; a new response.
+   * Resolves when the page is shared, or known to be uncacheable.
    * @param onKnown is called as soon as this proxy has the page, or knows that it is uncacheable
    */
   async #fetch(fetch: Fetch, onKnown = (): void => {}): Promise<void> {
     const { path, request, stale, client, isVerbatim } = fetch
-    // The counts of purges and changes so far. The response is kept only if none has hit the page in the meantime.
+    // The counts of purges and changes so far. The response is kept only if none has hit the page
+    // in the meantime.
     const since = this.#pages.now
     const validators = stale?.policy.validators() ?? []
     const fields = isVerbatim ? request : [...without(request, CONDITIONS), ...validators]
@@ -227,8 +245,8 @@ export class WebCache {
   }
 
   /**
-   * Drops the copy of a page that has become uncacheable. A fresh copy stays, since the page may be uncacheable only for the client that forced the
-   * request.
+   * Drops the copy of a page that has become uncacheable. A fresh copy stays, since the page may be
+   * uncacheable only for the client that forced the request.
    */
   #drop(path: string, copy: Copy | undefined): void {
     if (copy?.policy.hasLifetime === false) this.#pages.forget(path)
@@ -236,8 +254,9 @@ export class WebCache {
   }
 
   /**
-   * Reads the body at the site's pace, so that a slow client delays no other, and passes it on meanwhile. Resolves to undefined if it turns
-   * out too large or too slow, or breaks off. The rest is then left unread.
+   * Reads the body at the site's pace, so that a slow client delays no other, and passes it on
+   * meanwhile. Resolves to undefined if it turns out too large or too slow, or breaks off. The rest
+   * is then left unread.
    */
   #collect({ body }: Answer, client: ServerResponse | undefined): Promise<Buffer | undefined> {
     const chunks: Buffer[] = []
@@ -268,7 +287,10 @@ export class WebCache {
     })
   }
 
-  /** Passes on a request that the cache has no part in, except that it may change pages (RFC 9111, section 4.4). */
+  /**
+   * Passes on a request that the cache has no part in, except that it may change pages (RFC 9111,
+   * section 4.4).
+   */
   async #forward(request: IncomingMessage, client: ServerResponse): Promise<void> {
     const { method = '', url: path = '' } = request
     const answer = await this.#site.ask(method, path, this.#site.fieldsOf(request), client, true)

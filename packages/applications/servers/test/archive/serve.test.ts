@@ -9,7 +9,10 @@ import { until } from '../../../../../test/support/wait.ts'
 
 const V2 = 'application/vnd.x.restic.rest.v2'
 
-/** Starts an archive of one node. Returns a function that asks it, with the user and password `ann:secret` unless others are named. */
+/**
+ * Starts an archive of one node. Returns a function that asks it, with the user and password
+ * `ann:secret` unless others are named.
+ */
 async function startArchive(t: TestContext, ...flags: readonly string[]) {
   const url = await serveAlone(t, 'archive', ...flags)
   const ask = (

@@ -1,4 +1,5 @@
-// Tests the frames of a link against somebody who alters and replays them, and links through a relay.
+// Tests the frames of a link against somebody who alters and replays them, and links through a
+// relay.
 import assert from 'node:assert/strict'
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { test } from 'node:test'

@@ -135,7 +135,10 @@ test('between two machines, datagrams take a link, follow the listeners, and end
   const heard: string[] = []
   player.on('message', (data) => heard.push(`${data}`))
   let round = 0
-  /** A name's object takes at most 64 datagrams at once, so only a link brings all of these. They are alike, as a loop's would be. */
+  /**
+   * A name's object takes at most 64 datagrams at once, so only a link brings all of these. They
+   * are alike, as a loop's would be.
+   */
   const burst = (...marks: string[]) => {
     const texts: string[] = []
     const isWhole = (text: string) => {

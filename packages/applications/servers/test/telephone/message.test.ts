@@ -1,4 +1,5 @@
-// Property tests of the SIP parser. More cases: TELEPHONE_CASES=1000000 node --test packages/applications/servers/test/telephone/message.test.ts
+// Property tests of the SIP parser. More cases: TELEPHONE_CASES=1000000 node --test
+// packages/applications/servers/test/telephone/message.test.ts
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -133,7 +134,8 @@ test('no repetition makes the parser slow', () => {
       parametersOf(text)
       readUri(uriOf(text))
     }
-  // CPU time does not grow when the machine is busy. All texts take 0.2 s; a pattern that backtracks takes seconds for each.
+  // CPU time does not grow when the machine is busy. All texts take 0.2 s; a pattern that
+  // backtracks takes seconds for each.
   const ms = process.cpuUsage(began).user / 1_000
   assert.ok(ms < 3_000, `${ms} ms`)
 })

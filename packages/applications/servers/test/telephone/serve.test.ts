@@ -370,7 +370,10 @@ test('with a list of users, only these register and call, with the passwords of 
   }, 'that ann is unknown')
 })
 
-/** The caller hangs up, and so does the callee: both follow the route that the proxies have recorded. */
+/**
+ * The caller hangs up, and so does the callee: both follow the route that the proxies have
+ * recorded.
+ */
 async function hangUp(caller: Phone, callee: Phone, invite: Message, answered: Message) {
   const routes = answered.all('Record-Route').toReversed()
   const call: [string, string] = ['Call-ID', invite.get('Call-ID')]
@@ -473,7 +476,8 @@ test('phones that register in the same instant all succeed, as old and odd ones 
   zoe.ask('REGISTER', 'sip:home', ['To', `<sip:${zoe.name}@home>`], ['Authorization', withoutQop])
   assert.match((await zoe.gets(401)).get('WWW-Authenticate'), /stale=true/)
 
-  // It sends from one port and listens at another, and its Via has all the spaces that the grammar allows.
+  // It sends from one port and listens at another, and its Via has all the spaces that the grammar
+  // allows.
   const [ear, mouth] = [await Phone.udp(t, url, 'bob'), await Phone.udp(t, url, 'bob')]
   const via = `SIP / 2.0 / UDP 127.0.0.1 : ${ear.contact.split(':').at(-1)} ; branch = z9hG4bKodd`
   mouth.ask(

@@ -6,7 +6,10 @@ import { type Since, Topics } from '../../src/topics/topics.ts'
 
 export const topicsOf = ({ nodes }: TestNetwork) => nodes.map((node) => new Topics(node))
 
-/** Reads a topic in the background. Returns the texts and ids that have come, and stops the reader when the test ends. */
+/**
+ * Reads a topic in the background. Returns the texts and ids that have come, and stops the reader
+ * when the test ends.
+ */
 export async function read(t: TestContext, topics: Topics, since: Since, topic = 'news') {
   const stop = new AbortController()
   t.after(() => stop.abort())

@@ -1,4 +1,5 @@
-// Topics in a simulated network: each reader gets each message once, whatever happens to nodes and connections.
+// Topics in a simulated network: each reader gets each message once, whatever happens to nodes and
+// connections.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError } from 'halley-dht'

@@ -1,4 +1,5 @@
-// Property tests of the parsers of header fields. FUZZ=1000000 runs that many cases from a new seed.
+// Property tests of the parsers of header fields. FUZZ=1000000 runs that many cases from a new
+// seed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,5 +1,5 @@
-// Puts the name of the called method into errors and log lines. The sandbox runs every method of a class as a generated `onGet` or `onMessage`,
-// and these names would mean nothing to the author.
+// Puts the name of the called method into errors and log lines. The sandbox runs every method of a
+// class as a generated `onGet` or `onMessage`, and these names would mean nothing to the author.
 import {
   classNameOf,
   decodeBoxed,
@@ -14,7 +14,9 @@ import {
 } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 
-/** A method's name is cut to this length, because it comes from the caller, who may have made it up. */
+/**
+ * A method's name is cut to this length, because it comes from the caller, who may have made it up.
+ */
 const NAME_CHARACTERS = 64
 
 /** The method that an invocation calls, if it is a call or a message for an instance. */

@@ -1,4 +1,5 @@
-// Encodes a call of a method for the cores, and converts the response into the result or the error that the caller gets.
+// Encodes a call of a method for the cores, and converts the response into the result or the error
+// that the caller gets.
 import {
   type ClientResponse,
   type ConnectionTerms,
@@ -46,7 +47,10 @@ export function encodeCall(
   }
 }
 
-/** Encodes the arguments without the method's name, so that the error names a wrong argument by its own index. */
+/**
+ * Encodes the arguments without the method's name, so that the error names a wrong argument by its
+ * own index.
+ */
 function argumentError(args: readonly Value[]): unknown {
   try {
     return void encodeValue(args, 'the arguments', Infinity)
@@ -58,8 +62,9 @@ function argumentError(args: readonly Value[]): unknown {
 const NOTHING = encodeValue(null)
 
 /**
- * The failure of a call on conflicting versions that its coordinator has let pass, and that may have
- * changed one: the call waits for a later reply, or the coordinator is of the previous release.
+ * The failure of a call on conflicting versions that its coordinator has let pass, and that may
+ * have changed one: the call waits for a later reply, or the coordinator is of the previous
+ * release.
  */
 export function conflictOf(key: Key, { replies, context }: GetResponse): Failure | undefined {
   if (!isConflict(replies)) return undefined
@@ -83,7 +88,10 @@ export function resultOf(
   return { value, usage, coordinator }
 }
 
-/** Whether a call was refused because it arrived before the call that it has to follow (`after`). The client sends it again, so it has not failed. */
+/**
+ * Whether a call was refused because it arrived before the call that it has to follow (`after`).
+ * The client sends it again, so it has not failed.
+ */
 export function isOutOfTurn(
   { code }: { readonly code: string },
   after: string | undefined
@@ -91,7 +99,10 @@ export function isOutOfTurn(
   return code === OUT_OF_TURN.code && after !== undefined
 }
 
-/** An error that the class threw, with its own code and message. `details.method` distinguishes it from Halley's own errors. */
+/**
+ * An error that the class threw, with its own code and message. `details.method` distinguishes it
+ * from Halley's own errors.
+ */
 export function methodError(error: HalleyError, method: string): HalleyError {
   if (error.code !== 'HANDLER_THREW') return error
   const {
@@ -103,7 +114,10 @@ export function methodError(error: HalleyError, method: string): HalleyError {
   return new HalleyError(String(thrown), String(thrownMessage), { ...details, method })
 }
 
-/** A handler's `Refusal` gets its own code and message, as if the handler were a method. Any other error stays as it is. */
+/**
+ * A handler's `Refusal` gets its own code and message, as if the handler were a method. Any other
+ * error stays as it is.
+ */
 export function handlerError(error: HalleyError): HalleyError {
   const handler = refuserOf(error)
   return handler === undefined ? error : methodError(error, handler)

@@ -48,7 +48,10 @@ export interface Keeper extends Contact {
 
 export type OnPeers = (peers: readonly Endpoint[], keeper: Endpoint) => void
 
-/** Many nodes of Mainline are dead, so a lookup passes over one that takes several usual round trips. */
+/**
+ * Many nodes of Mainline are dead, so a lookup passes over one that takes several usual round
+ * trips.
+ */
 const SLOW = { roundTrips: 3, leastMs: 200 }
 const LOOKUP_QUERIES = 128
 /** Lookups in a row that no node answers, before Mainline counts as unreachable. */
@@ -201,7 +204,9 @@ export class Client {
     return message
   }
 
-  /** BEP 42. A node that enforces it refuses the first query, and names the address for the next. */
+  /**
+   * BEP 42. A node that enforces it refuses the first query, and names the address for the next.
+   */
   #learnAddress(message: Response | Refusal, from: Endpoint): void {
     const own = this.#seenIn(message)?.ip
     if (own === undefined) return

@@ -1,8 +1,9 @@
 // The addresses that Mainline lists for a topic, and when to knock at them.
 //
-// A knock opens this node's NAT to that address for half a minute or more, so two peers meet if they
-// knock within that time. An entry may be dead or forged, so its pauses double. They end on multiples
-// of the wall clock, so that two peers with old entries for each other still knock together.
+// A knock opens this node's NAT to that address for half a minute or more, so two peers meet if
+// they knock within that time. An entry may be dead or forged, so its pauses double. They end on
+// multiples of the wall clock, so that two peers with old entries for each other still knock
+// together.
 import { type Endpoint, showEndpoint } from '../addresses.ts'
 import type { Clock } from '../client/clock.ts'
 
@@ -20,7 +21,10 @@ const UNLISTED_MS = 10 * 60_000
 const SHORTEST_PAUSE_MS = 1_000
 /** No NAT chooses a lower port, but servers that would answer a forged entry listen there. */
 const LOWEST_PORT = 1_024
-/** A symmetric NAT shows each node another port. A program that restarts leaves its ports at all of them. */
+/**
+ * A symmetric NAT shows each node another port. A program that restarts leaves its ports at all of
+ * them.
+ */
 const LONE_PORTS = 3
 
 export class Entries {
@@ -58,7 +62,10 @@ export class Entries {
       Object.assign(entry, { since: this.#clock.now(), knockedAt: undefined })
   }
 
-  /** Offers the entries that are due, those that have waited longest first. @param knock returns false if it has to wait */
+  /**
+   * Offers the entries that are due, those that have waited longest first.
+   * @param knock returns false if it has to wait
+   */
   knockAtDue(knock: (entry: Endpoint) => boolean): void {
     const [now, wall] = [this.#clock.now(), this.#clock.wall()]
     const isDue = ({ since, knockedAt }: Entry): boolean => {

@@ -1,4 +1,5 @@
-// Mainline as a source of a swarm's peers. A node loads this when it first joins a topic with `mainline`.
+// Mainline as a source of a swarm's peers. A node loads this when it first joins a topic with
+// `mainline`.
 //
 // Each topic has a UDP socket of its own. So a peer that joins again is listed at a new port, where
 // the others knock at once.

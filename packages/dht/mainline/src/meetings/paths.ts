@@ -1,5 +1,5 @@
-// The addresses at which peers of a topic have answered. Knocks keep the NATs on these paths open, so
-// that either side can connect at any time.
+// The addresses at which peers of a topic have answered. Knocks keep the NATs on these paths open,
+// so that either side can connect at any time.
 import { createHmac, randomBytes } from 'node:crypto'
 import { type Endpoint, showEndpoint } from '../addresses.ts'
 import type { Clock } from '../client/clock.ts'
@@ -33,7 +33,10 @@ export interface PathsOptions {
 /** A NAT may drop an idle mapping after half a minute. */
 const QUIET_MS = 15_000
 const LOST_MS = 35_000
-/** The peer of a quiet path may be asleep. It is awaited while Mainline lists it, but no longer than this. */
+/**
+ * The peer of a quiet path may be asleep. It is awaited while Mainline lists it, but no longer than
+ * this.
+ */
 const FORGET_MS = 2 * 60 * 60_000
 /** The pause between the knocks on a quiet path: `soon` for its first two minutes. */
 const PAUSE_MS = { soon: 5_000, later: 20_000 }

@@ -1,7 +1,8 @@
 // Finds the peers of one topic through Mainline, on one UDP socket.
 //
-// Nobody introduces them. Each announces the socket's public address under the topic's hash, watches
-// that hash, and knocks at whatever is listed (entries.ts). Where knocks cross, a path opens (paths.ts).
+// Nobody introduces them. Each announces the socket's public address under the topic's hash,
+// watches that hash, and knocks at whatever is listed (entries.ts). Where knocks cross, a path
+// opens (paths.ts).
 import { setMaxListeners } from 'node:events'
 import type { TokenBucket } from '@halley/model'
 import { type Endpoint, type Family, familyOf, showEndpoint } from '../addresses.ts'

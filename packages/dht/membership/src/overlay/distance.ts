@@ -1,8 +1,10 @@
-// Kademlia's arithmetic. Keys and nodes have positions in a space of 256 bits. The distance of two positions is their XOR, read as a
-// number: the more leading bits they share, the nearer they are.
+// Kademlia's arithmetic. Keys and nodes have positions in a space of 256 bits. The distance of two
+// positions is their XOR, read as a number: the more leading bits they share, the nearer they are.
 import { hash } from 'node:crypto'
 
-/** Kademlia's k: the size of a bucket in the routing table, and the number of nodes in an answer. */
+/**
+ * Kademlia's k: the size of a bucket in the routing table, and the number of nodes in an answer.
+ */
 export const BUCKET_SIZE = 20
 
 /** What a lookup seeks: the bytes that it sends, and their position. */
@@ -11,10 +13,14 @@ export interface Target {
   readonly position: Uint8Array
 }
 
-/** The position of some bytes is their SHA-256, as in every kad-dht of libp2p. A key's bytes are its UTF-8. */
+/**
+ * The position of some bytes is their SHA-256, as in every kad-dht of libp2p. A key's bytes are its
+ * UTF-8.
+ */
 export function targetOf(key: string | Uint8Array): Target {
   const bytes = typeof key === 'string' ? Buffer.from(key, 'utf8') : key
-  // Node returns a digest as text three times faster than as bytes, for which it allocates memory outside V8's heap.
+  // Node returns a digest as text three times faster than as bytes, for which it allocates memory
+  // outside V8's heap.
   const digest = hash('sha256', bytes, 'binary')
   const position = new Uint8Array(digest.length)
   for (let at = 0; at < digest.length; at++) position[at] = digest.charCodeAt(at)
@@ -28,7 +34,10 @@ export function roughDistance(a: Uint8Array, b: Uint8Array): number {
   return distance
 }
 
-/** Negative if `a` is nearer to `target` than `b`, positive if it is farther, 0 if both are the same position. */
+/**
+ * Negative if `a` is nearer to `target` than `b`, positive if it is farther, 0 if both are the same
+ * position.
+ */
 export function compareDistance(target: Uint8Array, a: Uint8Array, b: Uint8Array): number {
   for (let index = 0; index < target.length; index++) {
     if (a[index] !== b[index]) return (a[index]! ^ target[index]!) - (b[index]! ^ target[index]!)
@@ -46,8 +55,8 @@ export function sharedPrefixBits(a: Uint8Array, b: Uint8Array): number {
 }
 
 /**
- * The `count` items nearest to a position, nearest first. Each item is inserted into a short sorted list, because `count` is small, while
- * there may be thousands of items.
+ * The `count` items nearest to a position, nearest first. Each item is inserted into a short sorted
+ * list, because `count` is small, while there may be thousands of items.
  */
 export function nearestTo<T>(
   target: Uint8Array,

@@ -1,15 +1,21 @@
-// One Kademlia lookup: decides which nodes to ask for the nodes that they know near a target, and when to stop. Its caller sends the
-// requests: the overlay (overlay.ts), or the lab.
+// One Kademlia lookup: decides which nodes to ask for the nodes that they know near a target, and
+// when to stop. Its caller sends the requests: the overlay (overlay.ts), or the lab.
 //
-//   1. The lookup follows disjoint paths, as in S/Kademlia. A path learns only from its own answers, and no node is asked by two paths. So
-//      a liar misleads one path, and one honest path is enough.
-//   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is late or fails, it asks one more at a time.
-//   3. The path then asks the `width` nearest nodes that it has heard of, except those that are known or that another path has asked.
-//   4. If more than two nodes of one address range answer, one attacker may run them all. The paths then continue past them.
-//   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the nodes that no nearer node has named: all
-//      among the k nearest, and as many farther ones as `Wariness` says.
-//   6. Once a path has finished, a node of which it has not heard is a rumour: either made up, or hidden by liars. Only asking can tell. So
-//      after a setback a path probes its α nearest rumours at once. It gives up all rumours if one of those fails, and the others are late.
+//   1. The lookup follows disjoint paths, as in S/Kademlia. A path learns only from its own
+//      answers, and no node is asked by two paths. So a liar misleads one path, and one honest path
+//      is enough.
+//   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is
+//      late or fails, it asks one more at a time.
+//   3. The path then asks the `width` nearest nodes that it has heard of, except those that are
+//      known or that another path has asked.
+//   4. If more than two nodes of one address range answer, one attacker may run them all. The paths
+//      then continue past them.
+//   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the
+//      nodes that no nearer node has named: all among the k nearest, and as many farther ones as
+//      `Wariness` says.
+//   6. Once a path has finished, a node of which it has not heard is a rumour: either made up, or
+//      hidden by liars. Only asking can tell. So after a setback a path probes its α nearest
+//      rumours at once. It gives up all rumours if one of those fails, and the others are late.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
 import type { Millis } from '@halley/model'
@@ -29,13 +35,19 @@ const PER_RANGE = 2
 /** A node is taken for a liar if it hides this many neighbours. An honest one may have lost one. */
 const HIDDEN = 2
 
-/** The most suspected liars that a lookup asks a second time. While many nodes join at once, most answers are soon out of date, and look suspicious. */
+/**
+ * The most suspected liars that a lookup asks a second time. While many nodes join at once, most
+ * answers are soon out of date, and look suspicious.
+ */
 const SUSPECTS = 3
 
 /** How many probes each path may send beyond the k nearest nodes. */
 const FAR_PROBES = { trusting: 0, first: 3, wary: 10 }
 
-/** Probes are sent one after the other, so that each can follow the last, unless they would take more rounds than this. */
+/**
+ * Probes are sent one after the other, so that each can follow the last, unless they would take
+ * more rounds than this.
+ */
 const PROBE_ROUNDS = 5
 
 /** How long a node stays wary after it has caught a liar. */
@@ -65,16 +77,19 @@ export interface LookupInit<Id> {
   readonly paths: number
   /** The size of an honest answer. */
   readonly k: number
-  /** Whether the node has named so many dead nodes that its word alone is no reason to ask another. */
+  /**
+   * Whether the node has named so many dead nodes that its word alone is no reason to ask another.
+   */
   readonly isDiscredited?: ((id: Id) => boolean) | undefined
   /** How many probes each path may send beyond the k nearest nodes, from `Wariness.farProbes`. */
   readonly farProbes: number
 }
 
 /**
- * Decides how many extra probes a node's lookups send, from what the node has seen of liars. A lookup that meets only liars looks like any other, so a node
- * cannot wait for evidence. Its first lookup sends a few probes, to find an honest node that exposes them. After it has caught a liar, all its lookups send
- * many for an hour.
+ * Decides how many extra probes a node's lookups send, from what the node has seen of liars. A
+ * lookup that meets only liars looks like any other, so a node cannot wait for evidence. Its first
+ * lookup sends a few probes, to find an honest node that exposes them. After it has caught a liar,
+ * all its lookups send many for an hour.
  */
 export class Wariness {
   #hasLooked = false
@@ -104,7 +119,10 @@ interface Path {
 interface Candidate<Id> {
   readonly id: Id
   readonly distance: number
-  /** `distrusted`: it has answered from a crowded address range (rule 4). `#judge` sets a suspect back to `new`, to ask it again. */
+  /**
+   * `distrusted`: it has answered from a crowded address range (rule 4). `#judge` sets a suspect
+   * back to `new`, to ask it again.
+   */
   state: 'new' | 'asked' | 'late' | 'answered' | 'distrusted' | 'failed'
   acquaintance: Acquaintance
   /** The bits of the paths that have heard of it. */
@@ -193,11 +211,13 @@ export class Lookup<Id> {
     const candidate = this.#byId.get(id)!
     candidate.state = 'answered'
     candidate.acquaintance = isHome ? 'home' : 'other'
-    // A path that has nobody to ask also takes this answer. That happens when a node joins through a single contact.
+    // A path that has nobody to ask also takes this answer. That happens when a node joins through
+    // a single contact.
     let heardBy = candidate.askedBy!.bit
     for (const path of this.#paths)
       if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
-    // An answer may have k + 1 nodes, because libp2p's kad-dht may add the node whose id is the key.
+    // An answer may have k + 1 nodes, because libp2p's kad-dht may add the node whose id is the
+    // key.
     const answer = named.slice(0, this.#init.k + 1)
     candidate.named = answer
     for (const other of answer) {
@@ -229,7 +249,10 @@ export class Lookup<Id> {
     return this.#candidates.filter(({ named }) => named !== undefined).map(({ id }) => id)
   }
 
-  /** The k nearest nodes that the lookup has heard of, the nearest first, whether they have answered or not. */
+  /**
+   * The k nearest nodes that the lookup has heard of, the nearest first, whether they have answered
+   * or not.
+   */
   get heard(): Id[] {
     return this.#candidates.slice(0, this.#init.k).map(({ id }) => id)
   }
@@ -301,7 +324,10 @@ export class Lookup<Id> {
     if (candidate.state === 'asked' || candidate.state === 'late') candidate.state = state
   }
 
-  /** The candidates whose answers the path needs next. Empty if the path has arrived: its nearest candidate has answered. */
+  /**
+   * The candidates whose answers the path needs next. Empty if the path has arrived: its nearest
+   * candidate has answered.
+   */
   #headsOf(path: Path): Candidate<Id>[] {
     const heads: Candidate<Id>[] = []
     for (const candidate of this.#candidates) {
@@ -315,7 +341,10 @@ export class Lookup<Id> {
     return heads
   }
 
-  /** The candidates that a path which has arrived still needs. Nodes that store nothing count only towards k. */
+  /**
+   * The candidates that a path which has arrived still needs. Nodes that store nothing count only
+   * towards k.
+   */
   #soughtBy({ bit }: Path): Candidate<Id>[] {
     const sought: Candidate<Id>[] = []
     let { width, k } = this.#init
@@ -323,7 +352,8 @@ export class Lookup<Id> {
       const { state, acquaintance, heardBy } = candidate
       if (width === 0 || k === 0) break
       if (state === 'failed' || state === 'distrusted' || (heardBy & bit) === 0) continue
-      // A known node fills its place without being asked (rule 3). A late one is still awaited, but leaves its place to the next.
+      // A known node fills its place without being asked (rule 3). A late one is still awaited, but
+      // leaves its place to the next.
       if (state !== 'new' || acquaintance === undefined) sought.push(candidate)
       if (state === 'late') continue
       k--
@@ -332,7 +362,10 @@ export class Lookup<Id> {
     return sought
   }
 
-  /** The probes for which the path waits, and its next ones. A late probe is not awaited, because nobody names a dead node either. */
+  /**
+   * The probes for which the path waits, and its next ones. A late probe is not awaited, because
+   * nobody names a dead node either.
+   */
   #probesOf(path: Path): Candidate<Id>[] {
     const farProbes = this.hasMetLiars ? FAR_PROBES.wary : this.#init.farProbes
     const atOnce = Math.max(1, farProbes / PROBE_ROUNDS)
@@ -350,14 +383,16 @@ export class Lookup<Id> {
   }
 
   /**
-   * Looks for a home among the k nearest nodes that omits several neighbours which name it, and so have met it. It may have met them after
-   * its answer, so it is a liar only if it omits them again. Returns the suspect whose second answer is needed.
+   * Looks for a home among the k nearest nodes that omits several neighbours which name it, and so
+   * have met it. It may have met them after its answer, so it is a liar only if it omits them
+   * again. Returns the suspect whose second answer is needed.
    */
   #judge(): Candidate<Id> | undefined {
     const { k } = this.#init
     const last = this.#candidates[k - 1]
     if (last === undefined) return undefined
-    // An honest home within this radius may omit nodes beyond it: for that home they all share one bucket, which may be full.
+    // An honest home within this radius may omit nodes beyond it: for that home they all share one
+    // bucket, which may be full.
     const radius = 2 ** Math.floor(Math.log2(last.distance))
     const homes = this.#candidates
       .slice(0, k)

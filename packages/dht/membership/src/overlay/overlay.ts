@@ -1,23 +1,30 @@
-// The overlay: finds the nodes that are nearest to a key by Kademlia's XOR distance, and decides when that takes a lookup (lookup.ts). Real
-// nodes and simulated ones run this file; their drivers send the requests and keep the time.
+// The overlay: finds the nodes that are nearest to a key by Kademlia's XOR distance, and decides
+// when that takes a lookup (lookup.ts). Real nodes and simulated ones run this file; their drivers
+// send the requests and keep the time.
 //
-// Usually no message is needed. The answer comes from the roster, the list of known nodes (roster.ts). It is exact if this node knows every
-// node in a region of the key space around the key (regions.ts):
+// Usually no message is needed. The answer comes from the roster, the list of known nodes
+// (roster.ts). It is exact if this node knows every node in a region of the key space around the
+// key (regions.ts):
 //
 //     closest('greeting', 3) → position 6a…; region 6 (4 bits), known for 20 s, 9 nodes inside → answer from the roster
 //
-//   - Unknown region: the caller waits for a lookup. The nodes that answer it enter the roster, and the region becomes known.
+//   - Unknown region: the caller waits for a lookup. The nodes that answer it enter the roster, and
+//     the region becomes known.
 //   - Stale region: the roster answers at once, and a lookup renews the region in the background.
 //
-// A node joins by one lookup of its own position, which makes it known to its k nearest neighbours. It then finds two contacts in each
-// farther bucket, through which it can route to any key. Nodes that join at the same moment may miss each other, so it checks its own
-// position again after growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
+// A node joins by one lookup of its own position, which makes it known to its k nearest neighbours.
+// It then finds two contacts in each farther bucket, through which it can route to any key. Nodes
+// that join at the same moment may miss each other, so it checks its own position again after
+// growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
 //
-// A node connects to those that have to know it: its k nearest neighbours, and whoever it asks while it joins. Any other may be asked without a
-// connection, and then does not learn who has asked.
+// A node connects to those that have to know it: its k nearest neighbours, and whoever it asks
+// while it joins. Any other may be asked without a connection, and then does not learn who has
+// asked.
 //
-// A stranger is a node that a peer has named, and that this one neither knows nor has asked. An outsider was asked, but has not entered the roster: it is
-// `silent`, or `other` if it answers but stores nothing. A node that has caught a liar is wary for an hour: its lookups send extra probes (lookup.ts).
+// A stranger is a node that a peer has named, and that this one neither knows nor has asked. An
+// outsider was asked, but has not entered the roster: it is `silent`, or `other` if it answers but
+// stores nothing. A node that has caught a liar is wary for an hour: its lookups send extra probes
+// (lookup.ts).
 import { CountMap, LruMap, type Millis, type NodeId } from '@halley/model'
 import {
   compareDistance,
@@ -51,15 +58,18 @@ export interface OverlayInit {
   readonly stores: boolean
   readonly options: OverlayOptions
   readonly positionOf: (id: NodeId) => Uint8Array
-  /** The address range of a node that has answered. Undefined if any number of nodes may share it. */
+  /**
+   * The address range of a node that has answered. Undefined if any number of nodes may share it.
+   */
   readonly rangeOf?: ((id: NodeId) => string | undefined) | undefined
   /** The k nodes of the routing table that are nearest to a position. */
   readonly table: (position: Uint8Array) => readonly NodeId[]
   /** The connected nodes, including visiting nodes. */
   readonly connected: () => readonly NodeId[]
   /**
-   * Sends FIND_NODE, and lets the node enter the roster if it is a home. Calls `done` after that, and never at once: with the nodes that it
-   * has named, or with undefined if it has not answered within `timeoutMs`.
+   * Sends FIND_NODE, and lets the node enter the roster if it is a home. Calls `done` after that,
+   * and never at once: with the nodes that it has named, or with undefined if it has not answered
+   * within `timeoutMs`.
    */
   readonly ask: (
     id: NodeId,
@@ -71,7 +81,10 @@ export interface OverlayInit {
   /** Begins to connect to a home that is about to get a request. */
   readonly dial?: (id: NodeId) => void
   readonly after: (ms: Millis, run: () => void) => void
-  /** Like `after`, but later while the node is starved of CPU. It times the lookups of the node's own position, which no request waits for. */
+  /**
+   * Like `after`, but later while the node is starved of CPU. It times the lookups of the node's
+   * own position, which no request waits for.
+   */
   readonly afterAdaptiveTimeout?: (ms: Millis, run: () => void) => void
   readonly now: () => Millis
 }
@@ -83,38 +96,63 @@ export interface ClosestOptions {
   readonly exact?: number | undefined
 }
 
-/** The fraction of the k nearest nodes that `closest` finds exactly. The rest of its list are the nearest that are known. */
+/**
+ * The fraction of the k nearest nodes that `closest` finds exactly. The rest of its list are the
+ * nearest that are known.
+ */
 export const EXACT = 1 / 2
 
-/** Each bucket needs this many contacts that were seen within `CONTACT_MS`, which is the refresh interval of the Kademlia paper. */
+/**
+ * Each bucket needs this many contacts that were seen within `CONTACT_MS`, which is the refresh
+ * interval of the Kademlia paper.
+ */
 export const BUCKET_CONTACTS = 2
 const CONTACT_MS = 3_600_000
 /**
- * The most buckets that a node fills by lookups. Finding a key in bucket b takes 2^(b + 1) hashes. With a million nodes, the k nearest fill all further
- * buckets.
+ * The most buckets that a node fills by lookups. Finding a key in bucket b takes 2^(b + 1) hashes.
+ * With a million nodes, the k nearest fill all further buckets.
  */
 const FILLED_BUCKETS = 16
 
-/** Lookups that renew regions start only while fewer than this many run, so that they do not delay those that a caller waits for. */
+/**
+ * Lookups that renew regions start only while fewer than this many run, so that they do not delay
+ * those that a caller waits for.
+ */
 const BACKGROUND_LOOKUPS = 2
-/** The limit on lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
+/**
+ * The limit on lookups that run or wait. Beyond that a caller gets an answer from the roster at
+ * once.
+ */
 const MAX_WAITING = 1_000
 
-/** Nodes that were asked, but have not entered the roster: how many are remembered, and for how many refresh intervals. */
+/**
+ * Nodes that were asked, but have not entered the roster: how many are remembered, and for how many
+ * refresh intervals.
+ */
 const OUTSIDERS = 1_000
 const OUTSIDER_REFRESHES = 2
-/** The pauses before further dials of a node that has failed its first. They are few, because a hostile peer can name any address. */
+/**
+ * The pauses before further dials of a node that has failed its first. They are few, because a
+ * hostile peer can name any address.
+ */
 const REACH_AGAIN_MS = [1_000, 4_000, 16_000]
 
 /**
- * A node is discredited for one refresh interval if `dead` of the strangers that it has named have failed, and `ratio` times as many as have
- * answered. Made-up nodes cost nothing to name, and each takes a dial and a timeout.
+ * A node is discredited for one refresh interval if `dead` of the strangers that it has named have
+ * failed, and `ratio` times as many as have answered. Made-up nodes cost nothing to name, and each
+ * takes a dial and a timeout.
  */
 const DISCREDIT = { dead: 8, ratio: 4 }
 
-/** The pause before a node checks its own position. It grows by `factor` each time that the check finds no new neighbour. */
+/**
+ * The pause before a node checks its own position. It grows by `factor` each time that the check
+ * finds no new neighbour.
+ */
 const CHECK_MS = { first: 1_000, factor: 4, most: 600_000 }
-/** How often a check asks all k neighbours. That exposes the liars among them, before the node ceases to be wary. */
+/**
+ * How often a check asks all k neighbours. That exposes the liars among them, before the node
+ * ceases to be wary.
+ */
 const FULL_CHECK_MS = WARY_MS / 2
 
 interface Search {
@@ -122,11 +160,19 @@ interface Search {
   /** How many of the nearest homes are sought. */
   readonly width: number
   readonly isFull?: boolean
-  /** Whether a request waits. Its likely coordinator is then dialled while the lookup confirms that no home is nearer. */
+  /**
+   * Whether a request waits. Its likely coordinator is then dialled while the lookup confirms that
+   * no home is nearer.
+   */
   readonly isAwaited?: boolean
-  /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
+  /**
+   * Checked when the search leaves the queue, because an earlier one may have made it unnecessary.
+   */
   readonly isNeeded?: () => boolean
-  /** If present, the search follows a single path, makes no region known, and ends as soon as this returns true. */
+  /**
+   * If present, the search follows a single path, makes no region known, and ends as soon as this
+   * returns true.
+   */
   readonly until?: () => boolean
 }
 
@@ -148,12 +194,20 @@ export class Overlay {
     NodeId,
     { readonly at: Millis; readonly is: 'other' | 'silent' }
   >(OUTSIDERS)
-  /** For each node: how many strangers that it has named have lately answered or failed, and until when that counts. */
+  /**
+   * For each node: how many strangers that it has named have lately answered or failed, and until
+   * when that counts.
+   */
   readonly #credit = new LruMap<NodeId, { alive: number; dead: number; until: Millis }>(OUTSIDERS)
-  /** The lookup of this node's own position from which `unmet` is counted: the last full one, or a later one if nobody had answered that. */
+  /**
+   * The lookup of this node's own position from which `unmet` is counted: the last full one, or a
+   * later one if nobody had answered that.
+   */
   #joinLookup: Lookup<NodeId> | undefined
   readonly #bucketTargets = new Map<number, Target | undefined>()
-  /** Counts the calls of `join`. A new call ends the periodic checks that the previous one started. */
+  /**
+   * Counts the calls of `join`. A new call ends the periodic checks that the previous one started.
+   */
   #joins = 0
   readonly #wariness = new Wariness()
   /** Whether any node has answered a request. */
@@ -166,7 +220,10 @@ export class Overlay {
     this.#regions = new Regions(init.options.refreshMs, init.options.k)
   }
 
-  /** Calls `found` with the `count` homes nearest to the key, the nearest first. If a lookup fails, these are the nearest that are known. */
+  /**
+   * Calls `found` with the `count` homes nearest to the key, the nearest first. If a lookup fails,
+   * these are the nearest that are known.
+   */
   closest(
     key: string,
     count: number,
@@ -185,10 +242,12 @@ export class Overlay {
     if (known === 'fresh') return answer()
     // A lone node has nobody to ask, and so no region of it is ever fresh.
     if (this.#isAlone) return answer()
-    // A possible home of the key needs its whole list: for objects with many copies, and to find their former homes.
+    // A possible home of the key needs its whole list: for objects with many copies, and to find
+    // their former homes.
     const width = roster.hasSelf && this.#isNear(position) ? k : exact
     if (options.isFull) return this.#search({ target, width, isFull: true }, answer)
-    // One lookup renews a region for all its keys. If the region is fresh but has too few nodes, the part next to it is looked up.
+    // One lookup renews a region for all its keys. If the region is fresh but has too few nodes,
+    // the part next to it is looked up.
     const renew = (): void => {
       if (this.#searches.size < BACKGROUND_LOOKUPS && freshness() !== 'fresh')
         this.#search({ target: this.#regions.gap(position, now()) ?? target, width })
@@ -208,8 +267,9 @@ export class Overlay {
   }
 
   /**
-   * Inserts into a key's list, by their distance, the nodes that it lacks because they have lately not answered. The checks of this
-   * node's own position ask such neighbours again for as long as anybody names them.
+   * Inserts into a key's list, by their distance, the nodes that it lacks because they have lately
+   * not answered. The checks of this node's own position ask such neighbours again for as long as
+   * anybody names them.
    */
   withSilent(key: string, list: readonly NodeId[]): NodeId[] {
     const { roster, positionOf, options, now } = this.#init
@@ -227,7 +287,10 @@ export class Overlay {
     return all
   }
 
-  /** How many of the k nearest nodes that the last join has heard of have not answered so far. If its contacts have not answered, all k count. */
+  /**
+   * How many of the k nearest nodes that the last join has heard of have not answered so far. If
+   * its contacts have not answered, all k count.
+   */
   get unmet(): number {
     const [heard, respondents] = [
       this.#joinLookup?.heard ?? [],
@@ -241,7 +304,10 @@ export class Overlay {
     return heard.filter((id) => !isMet(id)).length
   }
 
-  /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
+  /**
+   * A node entered the roster. Unless a lookup found it, other new nodes may have joined with it,
+   * so its regions become stale.
+   */
   onNewNode(id: NodeId): void {
     if (this.#asking.of(id) === 0)
       this.#regions.markStale(this.#init.positionOf(id), this.#init.now())
@@ -373,8 +439,9 @@ export class Overlay {
       distanceOf: (id) => roughDistance(target.position, positionOf(id)),
       acquaintanceOf: (id) => {
         if (isFull) return undefined
-        // In a lookup of this node's own position, connected homes count as known. Otherwise each of a new node's k neighbours would ask it once, on a stream
-        // of its own. Those that have parted may not know this node.
+        // In a lookup of this node's own position, connected homes count as known. Otherwise each
+        // of a new node's k neighbours would ask it once, on a stream of its own. Those that have
+        // parted may not know this node.
         const peer = target === this.#own ? roster.get(id) : undefined
         if (peer?.hasParted) return undefined
         return peer?.connected ? 'home' : this.#acquaintanceOf(id)
@@ -401,7 +468,8 @@ export class Overlay {
       this.#wariness.note(lookup, now())
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
-      // The first contacts may take as long as the whole lookup. If they were too slow, this node would never learn of any other.
+      // The first contacts may take as long as the whole lookup. If they were too slow, this node
+      // would never learn of any other.
       const isFirstContact = !this.#isAnswered
       const timeoutMs = isFirstContact ? options.lookupTimeoutMs : options.askTimeoutMs
       for (const id of toAsk) {
@@ -428,9 +496,11 @@ export class Overlay {
   }
 
   /**
-   * Returns what to call after each answer of a lookup that a request waits for. It dials the nearest node that has been heard of, at most twice: as a
-   * guess, once a node near the target has answered, and when the nearest has answered itself.
-   * @param isNew this node has few contacts, and so none near the target. It guesses after the first answer
+   * Returns what to call after each answer of a lookup that a request waits for. It dials the
+   * nearest node that has been heard of, at most twice: as a guess, once a node near the target has
+   * answered, and when the nearest has answered itself.
+   * @param isNew this node has few contacts, and so none near the target. It guesses after the
+   *   first answer
    */
   #dialsAhead(lookup: Lookup<NodeId>, isNew: boolean): (respondent: NodeId) => void {
     let guess: NodeId | undefined
@@ -448,7 +518,8 @@ export class Overlay {
     }
   }
 
-  // Visiting nodes are in no routing table, and a new peer enters it only after a moment. A node with few contacts asks those too.
+  // Visiting nodes are in no routing table, and a new peer enters it only after a moment. A node
+  // with few contacts asks those too.
   #seedsFor(position: Uint8Array): readonly NodeId[] {
     const { table, connected, options } = this.#init
     const contacts = table(position)
@@ -458,8 +529,10 @@ export class Overlay {
   }
 
   /**
-   * @param namers the nodes that have named this one. They gain or lose credit by its answer (DISCREDIT).
-   * @param retries the pauses before further requests, if this one fails and the node is not in the roster
+   * @param namers the nodes that have named this one. They gain or lose credit by its answer
+   *   (DISCREDIT).
+   * @param retries the pauses before further requests, if this one fails and the node is not in the
+   *   roster
    */
   #ask(
     id: NodeId,
@@ -483,8 +556,9 @@ export class Overlay {
       else peer.hasAnswered ||= named !== undefined
       if (peer === undefined && named === undefined) roster.silent.set(id, now())
       else roster.silent.delete(id)
-      // A first dial may fail because a machine is busy, or a relay is not ready, so it is retried. Without that node, this one would disagree with all
-      // others about the homes of some keys, and miss their writes. Nodes of the roster are redialled anyway.
+      // A first dial may fail because a machine is busy, or a relay is not ready, so it is retried.
+      // Without that node, this one would disagree with all others about the homes of some keys,
+      // and miss their writes. Nodes of the roster are redialled anyway.
       const [pauseMs, ...later] = retries
       if (peer === undefined && named === undefined && pauseMs !== undefined)
         after(pauseMs, () => {
@@ -524,8 +598,9 @@ export class Overlay {
   }
 
   /**
-   * Records the region that a lookup has made known, and returns the length of its prefix. The region ends before the first node that was
-   * named but is unknown, or before the k-th, beyond which no answer reaches. Without either, all nodes of a small network are known.
+   * Records the region that a lookup has made known, and returns the length of its prefix. The
+   * region ends before the first node that was named but is unknown, or before the k-th, beyond
+   * which no answer reaches. Without either, all nodes of a small network are known.
    */
   #learn({ position }: Target, { heard, respondents }: Lookup<NodeId>): number | undefined {
     const { roster, positionOf, options, now } = this.#init

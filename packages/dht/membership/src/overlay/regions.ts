@@ -1,38 +1,48 @@
-// Remembers in which regions of the key space this node knows every other node. Within them it can find the nodes nearest to a key without
-// a Kademlia lookup.
+// Remembers in which regions of the key space this node knows every other node. Within them it can
+// find the nodes nearest to a key without a Kademlia lookup.
 //
-// A region is the set of all positions that begin with the same bits. A lookup for a position finds all nodes up to some distance. If the
-// first node beyond that shares b bits with the position, then the lookup has found every node that shares more than b bits: the region
-// with a prefix of b + 1 bits is known.
+// A region is the set of all positions that begin with the same bits. A lookup for a position finds
+// all nodes up to some distance. If the first node beyond that shares b bits with the position,
+// then the lookup has found every node that shares more than b bits: the region with a prefix of b
+// + 1 bits is known.
 //
 //     lookup at 0110…, the first node beyond is 0101…   shared: 2 bits   →   known: the region 011…
 //
-// For a key in a known region, every node inside is nearer than every node outside. So if at least `count` nodes are inside, the `count`
-// nearest are among them, and the answer is exact.
+// For a key in a known region, every node inside is nearer than every node outside. So if at least
+// `count` nodes are inside, the `count` nearest are among them, and the answer is exact.
 //
-// Larger regions. The region of one lookup has fewer than k nodes, often too few to answer from. But two known halves make a larger region
-// known, and so on up to the whole key space. `gap` says what to look up next for that: another lookup in a known region would find
-// nothing new.
+// Larger regions. The region of one lookup has fewer than k nodes, often too few to answer from.
+// But two known halves make a larger region known, and so on up to the whole key space. `gap` says
+// what to look up next for that: another lookup in a known region would find nothing new.
 //
-// Small networks. A lookup that finds fewer than k nodes has found all there are, so the whole space is known. This holds only while no
-// more than k nodes are known, because a new node makes itself known to the k nodes nearest to it, not to all.
+// Small networks. A lookup that finds fewer than k nodes has found all there are, so the whole
+// space is known. This holds only while no more than k nodes are known, because a new node makes
+// itself known to the k nodes nearest to it, not to all.
 //
-// Age. New nodes join, so a region is fresh for `refreshMs` only. A stale region still gives answers, while it is renewed in the
-// background. After ten times `refreshMs` it is dropped. The current time is an argument of each method.
+// Age. New nodes join, so a region is fresh for `refreshMs` only. A stale region still gives
+// answers, while it is renewed in the background. After ten times `refreshMs` it is dropped. The
+// current time is an argument of each method.
 import { BUCKET_SIZE, type Target, targetOf } from './distance.ts'
 
 /** The longest prefix of a region. Prefixes are stored as numbers of 32 bits. */
 const MAX_BITS = 32
-/** Each region takes two numbers of memory. About half of the regions are the union of two smaller ones. */
+/**
+ * Each region takes two numbers of memory. About half of the regions are the union of two smaller
+ * ones.
+ */
 const MAX_REGIONS = 8192
 /** A region is dropped after this many refresh intervals. */
 export const DROP_AFTER = 10
 /**
- * To look up something in a gap, we need bytes whose hash lies there. They are found by trying: 2^bits times on average, a microsecond
- * each. Gaps with longer prefixes than this are therefore left as they are.
+ * To look up something in a gap, we need bytes whose hash lies there. They are found by trying:
+ * 2^bits times on average, a microsecond each. Gaps with longer prefixes than this are therefore
+ * left as they are.
  */
 const MAX_GAP_BITS = 12
-/** The search gives up after this multiple of the average number of tries, and so misses one gap in three thousand. */
+/**
+ * The search gives up after this multiple of the average number of tries, and so misses one gap in
+ * three thousand.
+ */
 const TRIES = 8
 
 export type Freshness = 'fresh' | 'stale' | 'none'
@@ -40,7 +50,10 @@ export type Freshness = 'fresh' | 'stale' | 'none'
 export class Regions {
   readonly #refreshMs: number
   readonly #bucketSize: number
-  /** For each length of a prefix: the known regions, by prefix, and when they became known, in milliseconds. */
+  /**
+   * For each length of a prefix: the known regions, by prefix, and when they became known, in
+   * milliseconds.
+   */
   readonly #knownAt: Map<number, number>[] = []
   #size = 0
   /** When a lookup found all nodes of a small network. */
@@ -112,8 +125,9 @@ export class Regions {
   }
 
   /**
-   * What to look up next, so that a larger region around `position` becomes known: something in the other half of that region. Undefined if
-   * no region around `position` is fresh, or if the gap is too small to find a target in it.
+   * What to look up next, so that a larger region around `position` becomes known: something in the
+   * other half of that region. Undefined if no region around `position` is fresh, or if the gap is
+   * too small to find a target in it.
    */
   gap(position: Uint8Array, nowMs: number): Target | undefined {
     const length = this.#largestFresh(position, nowMs)
@@ -134,7 +148,10 @@ export class Regions {
     }
   }
 
-  /** A node at `position` was dropped from the roster (the nodes that this one knows, roster.ts), so the regions around it are unknown again. */
+  /**
+   * A node at `position` was dropped from the roster (the nodes that this one knows, roster.ts), so
+   * the regions around it are unknown again.
+   */
   drop(position: Uint8Array): void {
     this.#smallNetworkAt = Number.NEGATIVE_INFINITY
     this.#allKnownAt = Number.NEGATIVE_INFINITY
@@ -158,7 +175,8 @@ export class Regions {
     return undefined
   }
 
-  // Skips the fresh regions at the start of the given region. Returns the largest region that begins there and ends before the next fresh one.
+  // Skips the fresh regions at the start of the given region. Returns the largest region that
+  // begins there and ends before the next fresh one.
   #firstGap(length: number, prefix: number, nowMs: number): Region {
     const [start, end] = [prefix * sizeOf(length), (prefix + 1) * sizeOf(length)]
     // The fresh regions inside: for each start, the size of the largest.
@@ -175,7 +193,8 @@ export class Regions {
     for (let size = fresh.get(from); size !== undefined; size = fresh.get(from)) from += size
     const next = Math.min(end, ...[...fresh.keys()].filter((other) => other > from))
     let bits = length
-    // A region begins at a multiple of its size. Halve the size until that holds, and the region fits into the gap.
+    // A region begins at a multiple of its size. Halve the size until that holds, and the region
+    // fits into the gap.
     while (from % sizeOf(bits) !== 0 || from + sizeOf(bits) > next) bits++
     return { length: bits, prefix: from / sizeOf(bits) }
   }
@@ -214,7 +233,8 @@ export function targetInBucket(
   )
 }
 
-// The same region always gives the same target, so that two callers with the same gap share one lookup.
+// The same region always gives the same target, so that two callers with the same gap share one
+// lookup.
 function targetWithin({ length, prefix }: Region, salt: string): Target | undefined {
   for (let tries = 0; tries < TRIES << length; tries++) {
     const target = targetOf(`${salt} ${tries}`)

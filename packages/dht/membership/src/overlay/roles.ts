@@ -1,9 +1,11 @@
-// Decides which nodes are only visiting: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no node judges
-// another. Each declares its own role in its greeting (the handshake of a connection), and greets again when that changes.
+// Decides which nodes are only visiting: they take part in the network, but are the home of no key.
+// All nodes have to agree on the homes, so no node judges another. Each declares its own role in
+// its greeting (the handshake of a connection), and greets again when that changes.
 //
-// A node that holds only what it has made alone greets as a newcomer, until the first answer decides. It becomes a visiting node if the network is established
-// (has had N homes for a while, standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from the same two greetings, so a
-// visiting node is never taken for a home, even briefly.
+// A node that holds only what it has made alone greets as a newcomer, until the first answer
+// decides. It becomes a visiting node if the network is established (has had N homes for a while,
+// standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from
+// the same two greetings, so a visiting node is never taken for a home, even briefly.
 import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'
 
 export interface RoleOptions {
@@ -26,7 +28,10 @@ export interface RoleClaim {
   /** Whether the node is new, and came after its neighbours held copies. */
   readonly isLate?: true
   readonly quorum?: QuorumSettings
-  /** In an open network: the quorum that the homes have agreed on, if any (dht/model/src/quorum-vote.ts). */
+  /**
+   * In an open network: the quorum that the homes have agreed on, if any
+   * (dht/model/src/quorum-vote.ts).
+   */
   readonly agreed?: QuorumSettings
 }
 
@@ -36,7 +41,10 @@ export const ALWAYS_HOME: RoleOptions = {
   isEstablished: () => false
 }
 
-/** Whether the node that sent `claim` counts as a visiting node, after the other one has sent `answer`. */
+/**
+ * Whether the node that sent `claim` counts as a visiting node, after the other one has sent
+ * `answer`.
+ */
 export function isVisitorBy(claim: RoleClaim, answer: RoleClaim): boolean {
   const mustWait = answer.isEstablished === true || quorumsDiffer(claim.quorum, answer.agreed)
   return claim.role === 'visitor' || (claim.role === 'newcomer' && mustWait)
@@ -50,8 +58,8 @@ export class OwnRole {
   #isVisitor: boolean
   #isDecided: boolean
   /**
-   * Whether a peer has said that the network is established. A visiting node passes that on, because others may join through it before it can judge for
-   * itself.
+   * Whether a peer has said that the network is established. A visiting node passes that on,
+   * because others may join through it before it can judge for itself.
    */
   #wasToldEstablished = false
 
@@ -78,7 +86,10 @@ export class OwnRole {
     return this.#isDecided
   }
 
-  /** What this node says in its greeting to the peer. A known home is not told to wait, because it has merely restarted. */
+  /**
+   * What this node says in its greeting to the peer. A known home is not told to wait, because it
+   * has merely restarted.
+   */
   claimFor(peer: NodeId): RoleClaim {
     const { isNewcomer, isEstablished, isLate } = this.#options
     const role = this.#isVisitor

@@ -1,15 +1,21 @@
-// The roster lists the Halley nodes that this node knows. The nodes nearest to a key, which store its object, are chosen from it.
+// The roster lists the Halley nodes that this node knows. The nodes nearest to a key, which store
+// its object, are chosen from it.
 //
-// A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
-// be forgotten. These are the rules:
+// A node that restarts must stay in the roster, otherwise its objects would move to other nodes and
+// back. A node that is gone for good must be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts), and has reported where it can be dialled; or when it
-//      has reported that in answer to a datagram. A visiting node (roles.ts) does not enter, and a node that becomes one is forgotten at once.
-//   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
-//   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
-//      this. A node that has not been seen for ten times as long is forgotten at the first failure.
-//   4. If the roster is full, a new node replaces the one that has been disconnected for longest, from a bucket of more than k nodes if
-//      there is one. If its address has used up its share (../peers/shares.ts), it replaces only a node of that address.
+//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts),
+//      and has reported where it can be dialled; or when it has reported that in answer to a
+//      datagram. A visiting node (roles.ts) does not enter, and a node that becomes one is
+//      forgotten at once.
+//   2. A lost connection alone changes nothing: libp2p also closes connections because there are
+//      too many.
+//   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first
+//      failure. A dial that succeeds resets this. A node that has not been seen for ten times as
+//      long is forgotten at the first failure.
+//   4. If the roster is full, a new node replaces the one that has been disconnected for longest,
+//      from a bucket of more than k nodes if there is one. If its address has used up its share
+//      (../peers/shares.ts), it replaces only a node of that address.
 //
 // The current time is an argument of each method, so that tests need no clock.
 import { LruMap, type NodeId } from '@halley/model'
@@ -38,18 +44,26 @@ export interface KnownPeer {
   readonly source: Holder
   readonly release: () => void
   addresses: readonly string[]
-  /** Where it has answered a datagram of this node, and the agent string in its last report. The roster's user sets these. */
+  /**
+   * Where it has answered a datagram of this node, and the agent string in its last report. The
+   * roster's user sets these.
+   */
   udpAddress?: string | undefined
   sightedAs?: string | undefined
   machine: string
   connected: boolean
-  /** What the peer said of itself when it entered (standing.ts). The caller of `reached` sets this. */
+  /**
+   * What the peer said of itself when it entered (standing.ts). The caller of `reached` sets this.
+   */
   metAs: 'empty' | 'late' | undefined
   /** Whether the peer has ever answered a lookup of this node. */
   hasAnswered: boolean
   /** When the node was last connected or sighted, in milliseconds. */
   lastSeenMs: number
-  /** Whether its last connection was closed by agreement, or none was needed, and no dial has failed since. The roster's user sets this. */
+  /**
+   * Whether its last connection was closed by agreement, or none was needed, and no dial has failed
+   * since. The roster's user sets this.
+   */
   hasParted: boolean
   /** Whether it has never been connected. */
   isOnlySighted: boolean
@@ -62,14 +76,20 @@ const MAX_KNOWN_PEERS = 4096
 
 const MAX_SILENT = 256
 
-/** A node that has been unseen for this multiple of `forgetAfterMs` is not merely restarting if a dial fails. */
+/**
+ * A node that has been unseen for this multiple of `forgetAfterMs` is not merely restarting if a
+ * dial fails.
+ */
 const LONG_UNSEEN = 10
 
 export class Roster {
   readonly self: NodeId
   /** False while this node is a visiting node. */
   hasSelf = true
-  /** Nodes that are missing from the roster because they do not answer, and when they last failed. Only objects that measure read this. */
+  /**
+   * Nodes that are missing from the roster because they do not answer, and when they last failed.
+   * Only objects that measure read this.
+   */
   readonly silent = new LruMap<NodeId, number>(MAX_SILENT)
   readonly #selfPosition: Uint8Array
   readonly #init: RosterInit
@@ -99,7 +119,10 @@ export class Roster {
     return this.#peers.values()
   }
 
-  /** The node is connected, speaks Halley and can be dialled at `addresses`. Returns whether it is new. */
+  /**
+   * The node is connected, speaks Halley and can be dialled at `addresses`. Returns whether it is
+   * new.
+   */
   reached(
     id: NodeId,
     addresses: readonly string[],

@@ -1,20 +1,25 @@
-// Tracks the standing of nodes in the overlay: which are visiting nodes, how long each home has been there, and this node's own role. A visiting node takes
-// part, but is the home of no key and the member of no group. That role exists because most nodes of an open network stay only briefly, and their objects
-// would be lost with them. This node's roles:
+// Tracks the standing of nodes in the overlay: which are visiting nodes, how long each home has
+// been there, and this node's own role. A visiting node takes part, but is the home of no key and
+// the member of no group. That role exists because most nodes of an open network stay only briefly,
+// and their objects would be lost with them. This node's roles:
 //
 //   probation ──► home ──► leaving
 //   visitor
 //
-//   probation   A newcomer to an established network is a visiting node for `probationMs`, or until the network runs short of homes.
-//               One with another quorum would keep the wrong copies, so it waits until the network cannot do without it.
+//   probation   A newcomer to an established network is a visiting node for `probationMs`, or until
+//               the network runs short of homes. One with another quorum would keep the wrong
+//               copies, so it waits until the network cannot do without it.
 //   leaving     A visiting node again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
-// A home is "new" for `probationMs` after this node has met it. A new home is "early" if it came before its neighbours held any copy, and "late" if it came
-// empty after that. Reads use these to find the former homes of a key (replication/src/coordinate/quorum-read.ts).
+// A home is "new" for `probationMs` after this node has met it. A new home is "early" if it came
+// before its neighbours held any copy, and "late" if it came empty after that. Reads use these to
+// find the former homes of a key (replication/src/coordinate/quorum-read.ts).
 //
-// Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How long this node has known another affects only
-// its local decisions: when to drop an old copy, when to move a group that it leads, and how many nodes to ask before it says that an object does not exist.
+// Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree
+// on it. How long this node has known another affects only its local decisions: when to drop an old
+// copy, when to move a group that it leads, and how many nodes to ask before it says that an object
+// does not exist.
 import {
   ARRIVAL_MS,
   type Deadline,
@@ -40,7 +45,10 @@ import {
 import { BUCKET_SIZE, nearestTo } from './distance.ts'
 
 export interface StandingOptions {
-  /** Milliseconds for which a newcomer to an open network waits before it stores, and for which a new home is not relied on. */
+  /**
+   * Milliseconds for which a newcomer to an open network waits before it stores, and for which a
+   * new home is not relied on.
+   */
   readonly probationMs: number
 }
 
@@ -55,7 +63,10 @@ export type StandingEffect =
   | { readonly type: 'vacate' }
   /** Tell these nodes that all is handed over, so that they do not wait for this one. */
   | { readonly type: 'farewell'; readonly nodes: readonly NodeId[] }
-  /** Answers `placement.leave`: the node may stop. It could not hand over `left` copies and memberships of groups. */
+  /**
+   * Answers `placement.leave`: the node may stop. It could not hand over `left` copies and
+   * memberships of groups.
+   */
   | { readonly type: 'placement.left'; readonly left: number }
 
 export interface StandingInit {
@@ -75,8 +86,9 @@ export interface StandingInit {
 }
 
 /**
- * A network is short of homes with fewer than N, or once it has shrunk below this multiple of N. With no more than N, all objects are on the
- * same nodes, and no stand-in can take a copy when one of them fails.
+ * A network is short of homes with fewer than N, or once it has shrunk below this multiple of N.
+ * With no more than N, all objects are on the same nodes, and no stand-in can take a copy when one
+ * of them fails.
  */
 const RESERVE = 2
 
@@ -90,7 +102,9 @@ interface Handover {
   readonly isForGood: boolean
   readonly until: Millis
   checkAt: Millis
-  /** The lowest count so far of copies and memberships that are still here, and when it was reached. */
+  /**
+   * The lowest count so far of copies and memberships that are still here, and when it was reached.
+   */
   left: number
   movedAt: Millis
   /** When a node on probation last became a home. */
@@ -100,9 +114,15 @@ interface Handover {
 export class Standing {
   #role: Role
   readonly #init: StandingInit
-  /** The homes that this node knows, itself included. `metAs` is what one said of itself when the two met: `empty`, `late`, or else nothing. */
+  /**
+   * The homes that this node knows, itself included. `metAs` is what one said of itself when the
+   * two met: `empty`, `late`, or else nothing.
+   */
   #neighbours = new Map<NodeId, Neighbour>()
-  /** How many neighbours this node has heard of in its join, but not reached. Infinite while no bootstrap node has answered. */
+  /**
+   * How many neighbours this node has heard of in its join, but not reached. Infinite while no
+   * bootstrap node has answered.
+   */
   #unmet = 0
   readonly #visitors = new LruMap<NodeId, true>(VISITORS)
   /** Connected visiting nodes that were not homes before, and so may be on probation. */
@@ -113,11 +133,17 @@ export class Standing {
   #mayLackCopies = false
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
-  /** This node on probation has lost all homes, and so is probably offline. As a home it would take every key for free, and later vote for its own objects. */
+  /**
+   * This node on probation has lost all homes, and so is probably offline. As a home it would take
+   * every key for free, and later vote for its own objects.
+   */
   #isCutOff = false
   /** With fewer homes up, the network is short of them, since `#shortSince`. See RESERVE. */
   #homesNeeded = 0
-  /** The network's N, R and W, if they differ from this node's and it has to yield to them. The node is then "outvoted". */
+  /**
+   * The network's N, R and W, if they differ from this node's and it has to yield to them. The node
+   * is then "outvoted".
+   */
   #outvotedBy: QuorumSettings | undefined
   #exploreAt: Millis = 0
   #handover: Handover | undefined
@@ -141,12 +167,18 @@ export class Standing {
     return this.#neighbours.has(node)
   }
 
-  /** Whether the node has become a home so lately, as far as this one has seen, that its keys may still be at their former homes. */
+  /**
+   * Whether the node has become a home so lately, as far as this one has seen, that its keys may
+   * still be at their former homes.
+   */
   isNew(node: NodeId): boolean {
     return !this.#isKnownFor(node, this.#init.options.probationMs)
   }
 
-  /** Whether the node is new, and not merely because this one is. A late node meets old and new nodes in any order, so it goes by their word. */
+  /**
+   * Whether the node is new, and not merely because this one is. A late node meets old and new
+   * nodes in any order, so it goes by their word.
+   */
   isLatecomer(node: NodeId): boolean {
     const since = this.#init.tenures.homeSince(node) ?? Number.POSITIVE_INFINITY
     if (!this.isNew(node)) return false
@@ -161,8 +193,9 @@ export class Standing {
   }
 
   /**
-   * Whether this node came empty, and may have yet to meet all nodes that have acknowledged a write. That the nodes it has met are empty
-   * proves nothing on an open network, where they may be joining too. In a private cluster they are taken for its founders.
+   * Whether this node came empty, and may have yet to meet all nodes that have acknowledged a
+   * write. That the nodes it has met are empty proves nothing on an open network, where they may be
+   * joining too. In a private cluster they are taken for its founders.
    */
   get isJoining(): boolean {
     const { self, isFresh } = this.#init
@@ -171,7 +204,10 @@ export class Standing {
     return this.#missesQuorum && (this.#isOpen || this.#metHomesAt === undefined)
   }
 
-  /** Whether this node is joining, and no bootstrap node has answered. Its peers have then joined through it, and cannot know that a network lies beyond. */
+  /**
+   * Whether this node is joining, and no bootstrap node has answered. Its peers have then joined
+   * through it, and cannot know that a network lies beyond.
+   */
   get isStranded(): boolean {
     return this.#unmet === Number.POSITIVE_INFINITY && this.isJoining
   }
@@ -185,14 +221,20 @@ export class Standing {
     return this.#unmet >= this.#init.options.quorum.w && this.#hasJustArrived
   }
 
-  /** Whether latecomers may hide the former homes. A lookup finds only the k nearest nodes, so this node has to wait until the former homes hand over. */
+  /**
+   * Whether latecomers may hide the former homes. A lookup finds only the k nearest nodes, so this
+   * node has to wait until the former homes hand over.
+   */
   get #isInCrowd(): boolean {
     const homes = [...this.#neighbours.keys()]
     const earlier = homes.filter((node) => !this.isLatecomer(node))
     return homes.length > BUCKET_SIZE && earlier.length < this.#init.options.quorum.n
   }
 
-  /** Whether the node became a home after the other. This node cannot tell for those that were there when it came. */
+  /**
+   * Whether the node became a home after the other. This node cannot tell for those that were there
+   * when it came.
+   */
   cameAfter(node: NodeId, other: NodeId): boolean {
     const [since, earlier] = [
       this.#init.tenures.homeSince(node),
@@ -203,8 +245,9 @@ export class Standing {
   }
 
   /**
-   * Whether this node is new, but became a home before its neighbours held any copy. If that is true of all homes of a key, it has no
-   * former ones. So a network whose nodes have started together need not ask them all whether a key is free.
+   * Whether this node is new, but became a home before its neighbours held any copy. If that is
+   * true of all homes of a key, it has no former ones. So a network whose nodes have started
+   * together need not ask them all whether a key is free.
    */
   isEarly(): boolean {
     const { self } = this.#init
@@ -220,14 +263,20 @@ export class Standing {
     return [...this.#leaving].flatMap(([node, until]) => (now < until ? node : []))
   }
 
-  /** The quorum of an open network that has outvoted this node, if it has more copies than this node's own. */
+  /**
+   * The quorum of an open network that has outvoted this node, if it has more copies than this
+   * node's own.
+   */
   get largerQuorum(): Quorum | undefined {
     if (this.#outvotedBy === undefined || !this.#isOpen) return undefined
     const [n, r, w] = this.#outvotedBy
     return n > this.#init.options.quorum.n ? { n, r, w } : undefined
   }
 
-  /** For a visitor of a network with fewer copies than its own N: that network's quorum, raised to the numbers that the program has named. */
+  /**
+   * For a visitor of a network with fewer copies than its own N: that network's quorum, raised to
+   * the numbers that the program has named.
+   */
   get smallerQuorum(): Quorum | undefined {
     const { isVisitor, quorum, namedQuorum = quorum } = this.#init.options
     if (this.#outvotedBy === undefined || !isVisitor) return undefined
@@ -237,7 +286,8 @@ export class Standing {
 
   /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
   hasProved(node: NodeId): boolean {
-    // An outvoted home cannot tell which copies the others expect of it, so it relies on nobody, and keeps them all.
+    // An outvoted home cannot tell which copies the others expect of it, so it relies on nobody,
+    // and keeps them all.
     if (this.#outvotedBy !== undefined && this.#role === 'home') return false
     return !this.#isOpen || !this.isNew(node)
   }
@@ -252,7 +302,10 @@ export class Standing {
     return this.#neighbours.get(node)?.machine ?? node
   }
 
-  /** Whether a newcomer has to wait. A node on probation passes on what it was told, because others may join through it. */
+  /**
+   * Whether a newcomer has to wait. A node on probation passes on what it was told, because others
+   * may join through it.
+   */
   get isEstablished(): boolean {
     const { probationMs, quorum } = this.#init.options
     if (this.#role === 'probation') return true
@@ -274,7 +327,10 @@ export class Standing {
     return before.keys().some((node) => !this.#neighbours.has(node) && isDown(node))
   }
 
-  /** Whether a newly met home already holds copies. Just after this node's arrival any home counts, and later only the nearest ones. */
+  /**
+   * Whether a newly met home already holds copies. Just after this node's arrival any home counts,
+   * and later only the nearest ones.
+   */
   #meetsCopies(neighbours: readonly Neighbour[]): boolean {
     const { self, now } = this.#init
     const own = neighbours.find(({ id }) => id === self)
@@ -287,7 +343,10 @@ export class Standing {
     )
   }
 
-  /** A node has declared its role. If that is this node, and it became a visiting node without asking, the network is established: its probation begins. */
+  /**
+   * A node has declared its role. If that is this node, and it became a visiting node without
+   * asking, the network is established: its probation begins.
+   */
   declared(node: NodeId, stores: boolean): void {
     const { self, options, now } = this.#init
     if (node !== self) return this.#peerDeclared(node, stores)
@@ -328,7 +387,8 @@ export class Standing {
     const { options, now } = this.#init
     if (!this.#isWaiting) return
     const [homes, { n }] = [this.#homesUp.length, options.quorum]
-    // The need is the most homes that were ever up, but from N to RESERVE × N. An outvoted node needs only the usual R and W, and the smaller of both Ns.
+    // The need is the most homes that were ever up, but from N to RESERVE × N. An outvoted node
+    // needs only the usual R and W, and the smaller of both Ns.
     if (this.#outvotedBy === undefined)
       this.#homesNeeded = Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
     else {
@@ -348,8 +408,10 @@ export class Standing {
   }
 
   /**
-   * This node is about to stop, and may not come back. With fewer than N other homes, only a node on probation can take its place.
-   * @param isForGood it certainly stays away, and so hands over in any network, for as long as that makes progress
+   * This node is about to stop, and may not come back. With fewer than N other homes, only a node
+   * on probation can take its place.
+   * @param isForGood it certainly stays away, and so hands over in any network, for as long as that
+   *   makes progress
    */
   leave(isForGood = false): void {
     const { options, now, emit } = this.#init
@@ -368,7 +430,10 @@ export class Standing {
     emit({ type: 'placement.declare', stores: false })
   }
 
-  /** Answers `vacate`. Ends the handover if it has run out of time, or if nothing can be moved any more and no successor needs this node. */
+  /**
+   * Answers `vacate`. Ends the handover if it has run out of time, or if nothing can be moved any
+   * more and no successor needs this node.
+   */
   vacated(left: number): void {
     const handover = this.#handover
     const now = this.#init.now()
@@ -412,7 +477,8 @@ export class Standing {
     if (this.#isWaiting && now >= this.#exploreAt) {
       const isUrgent = now < (this.#shortSince ?? Number.NEGATIVE_INFINITY) + SHORTAGE_MS.most
       this.#exploreAt = now + (isUrgent ? EXPLORE_MS.short : EXPLORE_MS.usual)
-      // A visiting node starts with one home. Its first request finds others, and should not share the machine with this search.
+      // A visiting node starts with one home. Its first request finds others, and should not share
+      // the machine with this search.
       const isStarting =
         this.#role === 'visitor' && now < (this.#metHomesAt ?? now) + EXPLORE_MS.short
       if (!isStarting) emit({ type: 'placement.explore' })
@@ -427,16 +493,18 @@ export class Standing {
     if (this.#isCutOff) return Number.POSITIVE_INFINITY
     const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
     const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS
-    // An outvoted node steps in after all other waiting nodes. Outvoted nodes are ordered by the hashes of their ids, so that no more step in than are
-    // needed.
+    // An outvoted node steps in after all other waiting nodes. Outvoted nodes are ordered by the
+    // hashes of their ids, so that no more step in than are needed.
     if (this.#outvotedBy !== undefined) {
       const share = Number.parseInt(sha256(this.#init.self).slice(0, 4), 16) / 0x10000
       return Math.ceil((shortSince ?? Number.POSITIVE_INFINITY) + most + share * (most - least))
     }
     if (shortSince === undefined) return endsAt
-    // The share of the probation that was left when the shortage began scales the wait, from `least` to `most`.
+    // The share of the probation that was left when the shortage began scales the wait, from
+    // `least` to `most`.
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
-    // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole crowd would then skip its probation.
+    // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole
+    // crowd would then skip its probation.
     const mayBeSlow = this.#unmet >= this.#init.options.quorum.w && this.#leaving.size === 0
     const joinedAt =
       mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + MEETING_MS : shortSince

@@ -1,15 +1,18 @@
 // Detects clock skew: whether this node's wall clock is right, judged by the clocks of its peers.
 //
-// Each reply to a ping (a pong) carries its sender's wall clock. A time counts as right if the peers that agree on it are more than half of
-// all nodes. This node counts towards the total, but has no vote. So two nodes alone cannot tell which of them is wrong, and no single peer
-// can convince a node that its clock is.
+// Each reply to a ping (a pong) carries its sender's wall clock. A time counts as right if the
+// peers that agree on it are more than half of all nodes. This node counts towards the total, but
+// has no vote. So two nodes alone cannot tell which of them is wrong, and no single peer can
+// convince a node that its clock is.
 //
-// Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set back is noticed at once. If it jumps
-// forwards, it was set, or the machine has slept while the monotonic clock was paused. Only the peers can tell which, so all earlier samples
-// are discarded and the peers are asked again.
+// Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set
+// back is noticed at once. If it jumps forwards, it was set, or the machine has slept while the
+// monotonic clock was paused. Only the peers can tell which, so all earlier samples are discarded
+// and the peers are asked again.
 //
-// Without a majority, the node falls back on the last time that it had reason to trust, as NTP does in holdover. While its own clock
-// differs from that, it is in doubt, and does nothing that cannot be undone. The doubt ends when peers confirm the new time, or times out.
+// Without a majority, the node falls back on the last time that it had reason to trust, as NTP does
+// in holdover. While its own clock differs from that, it is in doubt, and does nothing that cannot
+// be undone. The doubt ends when peers confirm the new time, or times out.
 import {
   CLOCK_SKEW_MS,
   type ClockSample,
@@ -19,19 +22,30 @@ import {
   TIMED_PING
 } from '@halley/model'
 
-/** A doubt ends after this time, so that a machine which has slept and finds no peers works again. */
+/**
+ * A doubt ends after this time, so that a machine which has slept and finds no peers works again.
+ */
 const DOUBT_MS = 600_000
 
-/** A doubt ends after this time if its only reason is the first peer that answered, which may be the one that is wrong. */
+/**
+ * A doubt ends after this time if its only reason is the first peer that answered, which may be the
+ * one that is wrong.
+ */
 const FIRST_DOUBT_MS = 60_000
 
 /** For how long a node that has just started waits for the first clock reading from a peer. */
 const UNCHECKED_MS = 5_000
 
-/** A ping that measures only the clock has this id plus the time at which it was sent. So any number of them can be in flight. */
+/**
+ * A ping that measures only the clock has this id plus the time at which it was sent. So any number
+ * of them can be in flight.
+ */
 const CLOCK_PING = 2 * TIMED_PING
 
-/** The node's own clock is finer than any sample, so it is shown if it is this close to that of the majority. */
+/**
+ * The node's own clock is finer than any sample, so it is shown if it is this close to that of the
+ * majority.
+ */
 const CLOSE_MS = 250
 
 /** Peers whose samples are kept. */
@@ -42,15 +56,23 @@ export class PeerClocks {
   readonly samples = new Map<NodeId, ClockSample>()
   readonly #ping: (peer: NodeId, id: number) => void
   readonly #askedAt = new LruMap<NodeId, Millis>(PEERS)
-  /** The peers whose samples were discarded when the wall clock jumped, and that have not been asked again yet. */
+  /**
+   * The peers whose samples were discarded when the wall clock jumped, and that have not been asked
+   * again yet.
+   */
   #unasked: NodeId[] = []
-  /** The last offset that there was reason to trust, and for how long it overrules the wall clock. */
+  /**
+   * The last offset that there was reason to trust, and for how long it overrules the wall clock.
+   */
   #holdover: { readonly offset: Millis; readonly forMs: Millis } | undefined
   #doubtedSince: Millis | undefined
   #startedAt: Millis | undefined
   /** For each peer: its wall clock minus this node's monotonic clock. */
   readonly #peerOffsets = new Map<NodeId, Millis>()
-  /** The clock that most nodes agree on, minus this node's monotonic clock. Undefined if there is none. */
+  /**
+   * The clock that most nodes agree on, minus this node's monotonic clock. Undefined if there is
+   * none.
+   */
   #agreedOffset: Millis | undefined
   /** Cache of `#majorityBounds`. */
   #bounds: { readonly least: Millis; readonly most: Millis } | undefined
@@ -69,7 +91,10 @@ export class PeerClocks {
     this.#ping(peer, CLOCK_PING + Math.floor(now))
   }
 
-  /** Asks at once, unless the peers so far confirm this node's clock. It may have started with a wrong one, or the first few peers may be wrong. */
+  /**
+   * Asks at once, unless the peers so far confirm this node's clock. It may have started with a
+   * wrong one, or the first few peers may be wrong.
+   */
   connected(peer: NodeId, now: Millis): void {
     const isConfirmed =
       this.#agreedOffset !== undefined && skew(this.#agreedOffset, this.#ownOffset) === 0
@@ -81,19 +106,28 @@ export class PeerClocks {
     return this.#holdover === undefined && now < (this.#startedAt ?? now) + UNCHECKED_MS
   }
 
-  /** Whether the node is unchecked, but has asked a peer already. The answer is then at most one round trip away. */
+  /**
+   * Whether the node is unchecked, but has asked a peer already. The answer is then at most one
+   * round trip away.
+   */
   isBeingChecked(now: Millis): boolean {
     return this.isUnchecked(now) && this.#askedAt.size > 0
   }
 
-  /** When `measure` sent the ping that a pong answers. Undefined if it answers another ping, or is too late to tell much. */
+  /**
+   * When `measure` sent the ping that a pong answers. Undefined if it answers another ping, or is
+   * too late to tell much.
+   */
   askedAt(peer: NodeId, id: number, now: Millis): Millis | undefined {
     const at = id - CLOCK_PING
     const isAsked = at <= (this.#askedAt.get(peer) ?? Number.NEGATIVE_INFINITY)
     return isAsked && at >= 0 && now - at < CLOCK_SKEW_MS ? at : undefined
   }
 
-  /** To be called before each step of the node, so that the peers are asked as soon as the wall clock has jumped. */
+  /**
+   * To be called before each step of the node, so that the peers are asked as soon as the wall
+   * clock has jumped.
+   */
   check(now: Millis, wall: Millis): void {
     this.#startedAt ??= now
     this.aheadBy(now, wall)
@@ -117,8 +151,9 @@ export class PeerClocks {
   }
 
   /**
-   * By how much the clock that most nodes agree on is ahead of this node's. 0 if that is less than a minute, or not known. This also
-   * notices when the wall clock has jumped forwards, and then discards all samples.
+   * By how much the clock that most nodes agree on is ahead of this node's. 0 if that is less than
+   * a minute, or not known. This also notices when the wall clock has jumped forwards, and then
+   * discards all samples.
    */
   aheadBy(now: Millis, wall: Millis): Millis {
     const own = wall - now
@@ -132,7 +167,10 @@ export class PeerClocks {
     return skew(this.#agreedOffset, own)
   }
 
-  /** The peers whose clocks differ from that of most nodes, and by how much each is ahead. Empty without a majority. */
+  /**
+   * The peers whose clocks differ from that of most nodes, and by how much each is ahead. Empty
+   * without a majority.
+   */
   wrongPeers(now: Millis, wall: Millis): Map<NodeId, Millis> {
     this.aheadBy(now, wall)
     const right = this.#agreedOffset ?? (this.#isOwnConfirmed() ? this.#ownOffset : undefined)
@@ -144,8 +182,9 @@ export class PeerClocks {
   }
 
   /**
-   * Like `aheadBy`, for a visiting node, which may never have enough peers for a majority. The median of all samples then decides, and this node's
-   * clock only breaks a tie. A single peer is believed, so this serves only for soft state.
+   * Like `aheadBy`, for a visiting node, which may never have enough peers for a majority. The
+   * median of all samples then decides, and this node's clock only breaks a tie. A single peer is
+   * believed, so this serves only for soft state.
    */
   aheadOfVisitorBy(now: Millis, wall: Millis): Millis {
     const ahead = this.aheadBy(now, wall)
@@ -159,7 +198,10 @@ export class PeerClocks {
     return skew(Math.min(Math.max(own, lower), upper), own)
   }
 
-  /** Like `aheadBy`, but during a doubt the wall clock counts as wrong. This is for what cannot be undone, such as the end of a lifetime. */
+  /**
+   * Like `aheadBy`, but during a doubt the wall clock counts as wrong. This is for what cannot be
+   * undone, such as the end of a lifetime.
+   */
   suspectedAheadBy(now: Millis, wall: Millis): Millis {
     const ahead = this.aheadBy(now, wall)
     if (this.#agreedOffset !== undefined || this.#holdover === undefined) return ahead
@@ -169,8 +211,9 @@ export class PeerClocks {
   }
 
   /**
-   * The time for code that runs outside a Raft group, but has to agree with the groups' clocks. Like those, it also corrects less than a minute,
-   * and in a doubt takes the earlier time, which reveals nothing too soon.
+   * The time for code that runs outside a Raft group, but has to agree with the groups' clocks.
+   * Like those, it also corrects less than a minute, and in a doubt takes the earlier time, which
+   * reveals nothing too soon.
    */
   majorityTime(now: Millis, wall: Millis): Millis {
     const suspected = this.suspectedAheadBy(now, wall)
@@ -182,8 +225,8 @@ export class PeerClocks {
   }
 
   /**
-   * A time that has passed by this node's clock and by its peers' clocks, for destroying expired data. Without a majority, the slowest clock counts.
-   * Undefined if no peer has told its time.
+   * A time that has passed by this node's clock and by its peers' clocks, for destroying expired
+   * data. Without a majority, the slowest clock counts. Undefined if no peer has told its time.
    */
   confirmedTime(now: Millis, wall: Millis): Millis | undefined {
     this.aheadBy(now, wall)
@@ -196,8 +239,9 @@ export class PeerClocks {
   }
 
   /**
-   * By how much the time of most nodes has jumped forwards since the start. They may share a wrong source, or this machine may have slept. A jump counts
-   * once this node's clock has made it too, because until then that clock holds the confirmed time back.
+   * By how much the time of most nodes has jumped forwards since the start. They may share a wrong
+   * source, or this machine may have slept. A jump counts once this node's clock has made it too,
+   * because until then that clock holds the confirmed time back.
    */
   get leaptMs(): Millis {
     return Math.max(0, this.#leaptMs - Math.max(0, skew(this.#agreedOffset, this.#ownOffset)))
@@ -218,7 +262,10 @@ export class PeerClocks {
     return 2 * (agreeing.length + 1) > this.#peerOffsets.size + 1
   }
 
-  /** Takes the median of the largest group of peers whose clocks agree, if these are a majority of all nodes. */
+  /**
+   * Takes the median of the largest group of peers whose clocks agree, if these are a majority of
+   * all nodes.
+   */
   #agree(): void {
     const sorted = [...this.#peerOffsets.values()].sort((a, b) => a - b)
     // A sliding window over the sorted offsets, which spans at most the allowed skew.
@@ -230,7 +277,8 @@ export class PeerClocks {
       if (size > largest.size) largest = { start, size }
     }
     const allNodes = sorted.length + 1
-    // Between two in the middle, this node's clock decides. Otherwise half of the peers could overrule it.
+    // Between two in the middle, this node's clock decides. Otherwise half of the peers could
+    // overrule it.
     const [lower = 0, upper = 0] = [largest.size - 1, largest.size].map(
       (at) => sorted[largest.start + (at >> 1)]
     )
@@ -239,7 +287,10 @@ export class PeerClocks {
     this.#bounds = undefined
   }
 
-  /** The latest offset that most nodes have certainly reached, and the earliest that most have not passed. Only peers vote. */
+  /**
+   * The latest offset that most nodes have certainly reached, and the earliest that most have not
+   * passed. Only peers vote.
+   */
   #majorityBounds() {
     const samples = [...this.#peerOffsets.keys()].flatMap((peer) => this.samples.get(peer) ?? [])
     const reachedByMost = (offsets: Millis[]) =>

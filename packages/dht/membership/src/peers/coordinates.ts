@@ -1,18 +1,20 @@
-// A node's network coordinate. The distance between two coordinates predicts the round trip between their nodes. It is learned by Vivaldi
-// (Dabek, Cox, Kaashoek and Morris, SIGCOMM 2004).
+// A node's network coordinate. The distance between two coordinates predicts the round trip between
+// their nodes. It is learned by Vivaldi (Dabek, Cox, Kaashoek and Morris, SIGCOMM 2004).
 //
-// Imagine a spring between each pair of nodes, as long as their round trip. Each sample moves this node a little along one spring. It moves
-// further if its own coordinate is uncertain, and if the peer's is certain (sections 3.3 and 3.5). Section 5.4 explains the height.
+// Imagine a spring between each pair of nodes, as long as their round trip. Each sample moves this
+// node a little along one spring. It moves further if its own coordinate is uncertain, and if the
+// peer's is certain (sections 3.3 and 3.5). Section 5.4 explains the height.
 //
 // The paper assumes honest nodes and clean samples. Without them, some more rules are needed:
 //
-//   - No sample pulls much harder than the median of the last ones. So no peer can throw the node far, whatever coordinate it claims, and
-//     however long it delays its answer.
+//   - No sample pulls much harder than the median of the last ones. So no peer can throw the node
+//     far, whatever coordinate it claims, and however long it delays its answer.
 //   - A peer's reported error counts as at least PEER_ERROR.
 //   - Two nodes with the same coordinate move apart in a random direction.
 //   - The step is large while the node is uncertain, and small later (section 3.4 shows why).
 //
-// Later versions of Vivaldi also pull coordinates towards the origin. On measured round trips that changed nothing, so it is left out.
+// Later versions of Vivaldi also pull coordinates towards the origin. On measured round trips that
+// changed nothing, so it is left out.
 import {
   COORDINATE_DIMENSIONS,
   COORDINATE_MS,
@@ -21,11 +23,16 @@ import {
   roundCoordinate
 } from '@halley/model'
 
-/** The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is certain. */
+/**
+ * The share of the spring's pull by which a sample moves the node, before it is weighted: while the
+ * node is uncertain, and when it is certain.
+ */
 const MAX_STEP = 0.5
 const MIN_STEP = 0.25
 
-/** The weight of the latest sample in the smoothed error, before it is weighted (the paper's c_e). */
+/**
+ * The weight of the latest sample in the smoothed error, before it is weighted (the paper's c_e).
+ */
 const ERROR_SHARE = 0.25
 
 /** The lower bound on a peer's reported error. */
@@ -35,7 +42,10 @@ const PEER_ERROR = 0.05
 const MAX_PULL = 4
 const PULLS = 32
 
-/** The lowest height, in milliseconds. A height of zero could never grow, because it grows in proportion. */
+/**
+ * The lowest height, in milliseconds. A height of zero could never grow, because it grows in
+ * proportion.
+ */
 const MIN_HEIGHT = 0.1
 
 /** The shortest round trip, in milliseconds: half of the smallest step of the cores' clock. */
@@ -66,12 +76,17 @@ export class Coordinates {
     return this.#rounded
   }
 
-  /** Samples taken so far. Before the first one, the coordinate is the origin, where all nodes begin. */
+  /**
+   * Samples taken so far. Before the first one, the coordinate is the origin, where all nodes
+   * begin.
+   */
   get samples(): number {
     return this.#samples
   }
 
-  /** Takes a round trip to a peer whose coordinate is `peer`. Impossible round trips are ignored. */
+  /**
+   * Takes a round trip to a peer whose coordinate is `peer`. Impossible round trips are ignored.
+   */
   sample(peer: Coordinate, rttMs: number): void {
     if (!(rttMs >= 0 && rttMs <= COORDINATE_MS)) return
     this.#samples++
@@ -91,14 +106,18 @@ export class Coordinates {
     this.#error = Math.min(error, 1) * share + this.#error * (1 - share)
   }
 
-  /** @param flat the distance to the peer without the heights @param by positive moves away from the peer */
+  /**
+   * @param flat the distance to the peer without the heights
+   * @param by positive moves away from the peer
+   */
   #move(away: readonly number[], flat: number, expected: number, by: number): void {
     if (flat === 0) return this.#moveApart(by)
     for (let at = 0; at < COORDINATE_DIMENSIONS; at++)
       this.#vector[at] = clamp(
         (this.#vector[at] as number) + (by * (away[at] as number)) / expected
       )
-    // The heights of both ends add up, because every message goes down at one end and up at the other.
+    // The heights of both ends add up, because every message goes down at one end and up at the
+    // other.
     const height = this.#height + (by * (expected - flat)) / expected
     this.#height = Math.min(Math.max(height, MIN_HEIGHT), COORDINATE_MS)
   }

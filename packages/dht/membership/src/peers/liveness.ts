@@ -1,18 +1,19 @@
-// The failure detector: which peers are up, as far as this node can tell (Dynamo, section 4.8.3). Each node judges for itself, from its own
-// traffic. A peer that does not answer in time, or whose connection breaks, counts as down. Any message from it makes it count as up again
-// at once.
+// The failure detector: which peers are up, as far as this node can tell (Dynamo, section 4.8.3).
+// Each node judges for itself, from its own traffic. A peer that does not answer in time, or whose
+// connection breaks, counts as down. Any message from it makes it count as up again at once.
 //
 //   up ──► silent, or disconnected ──► down ──► probed after 0.25 s ──► heard ──► up
 //                                       │         ▲ again after 0.5 s, 1 s … 30 s, if it was missed meanwhile
 //                                       ▼         │
 //                                    dormant ─────┘ as soon as it is missed
 //
-// A peer is "missed" when an operation needed it and had to skip it: as a replica, as a coordinator, or as the target of a hinted handoff.
-// A peer that is not missed is dormant, and is not probed. Of all the nodes that were ever peers, most are permanently gone, and their cost
-// must not grow with their number.
+// A peer is "missed" when an operation needed it and had to skip it: as a replica, as a
+// coordinator, or as the target of a hinted handoff. A peer that is not missed is dormant, and is
+// not probed. Of all the nodes that were ever peers, most are permanently gone, and their cost must
+// not grow with their number.
 //
-// A wrong suspicion costs little: another node takes the peer's copy, and hands it over a moment later. A late one costs every request its
-// timeout.
+// A wrong suspicion costs little: another node takes the peer's copy, and hands it over a moment
+// later. A late one costs every request its timeout.
 import {
   type Cancel,
   Counts,
@@ -25,11 +26,17 @@ import { backoffMs } from '@halley/model/retries'
 import { LIVENESS_COUNTS } from '../counts.ts'
 
 export interface LivenessOptions {
-  /** Milliseconds from a suspicion to the first probe. The time doubles with each probe that is not answered. */
+  /**
+   * Milliseconds from a suspicion to the first probe. The time doubles with each probe that is not
+   * answered.
+   */
   readonly probeAfterMs: number
   /** The longest time between two probes of a peer that is missed all the time, in milliseconds. */
   readonly probeAtMostMs: number
-  /** Milliseconds after which a silent peer is forgotten. The next operation that needs it finds out again whether it is up. */
+  /**
+   * Milliseconds after which a silent peer is forgotten. The next operation that needs it finds out
+   * again whether it is up.
+   */
   readonly forgetAfterMs: number
   /** Peers remembered as down. If there are more, the one that was suspected first is forgotten. */
   readonly downAtMost: number
@@ -45,7 +52,10 @@ interface Down {
   readonly since: Millis
   /** The probes since the suspicion. Each one doubles the wait for the next. */
   probes: number
-  /** The peer was missed since the last probe. A suspicion counts, because it comes from an operation that needed the peer. */
+  /**
+   * The peer was missed since the last probe. A suspicion counts, because it comes from an
+   * operation that needed the peer.
+   */
   missed: boolean
   /** No probe is planned. */
   dormant: boolean

@@ -1,6 +1,7 @@
-// What a node knows of the peers that it talks to: which are up (liveness.ts), how far away they are (round-trips.ts), what their clocks
-// show (clocks.ts), and which version they run (versions.ts). This class combines the four. The first three use pings, whose replies are
-// called pongs. A ping with the id 0 only probes whether the peer is up.
+// What a node knows of the peers that it talks to: which are up (liveness.ts), how far away they
+// are (round-trips.ts), what their clocks show (clocks.ts), and which version they run
+// (versions.ts). This class combines the four. The first three use pings, whose replies are called
+// pongs. A ping with the id 0 only probes whether the peer is up.
 import {
   createPrng,
   type Deadline,
@@ -86,7 +87,10 @@ export class Peers {
     return this.#parted.peek(peer) === true
   }
 
-  /** The idle channel was closed, or the peer has told its `version` without one. Measuring the peer would only open another. */
+  /**
+   * The idle channel was closed, or the peer has told its `version` without one. Measuring the peer
+   * would only open another.
+   */
   parted(peer: NodeId, now: Millis, version?: PeerVersion): void {
     if (version !== undefined) this.versions.met(peer, version)
     this.#parted.set(peer, true)
@@ -100,7 +104,8 @@ export class Peers {
     this.liveness.heard(from)
     if (message.type === 'ping') {
       this.coordinates.answer(from, message.id)
-      // Anybody can send a ping. Only nodes of the cluster are measured, and so only their clocks count.
+      // Anybody can send a ping. Only nodes of the cluster are measured, and so only their clocks
+      // count.
       if (this.versions.hasMet(from)) this.coordinates.connected(from, now)
       return true
     }

@@ -1,14 +1,16 @@
-// Measures round trips, from which the node learns its network coordinate (coordinates.ts). Every few seconds one connected peer is pinged.
-// The time until its pong is the sample, and the pong carries the peer's coordinate.
+// Measures round trips, from which the node learns its network coordinate (coordinates.ts). Every
+// few seconds one connected peer is pinged. The time until its pong is the sample, and the pong
+// carries the peer's coordinate.
 //
 //   A ── ping 17 ──► B
 //   A ◄── pong 17, B's coordinate ── B        A learns from this; B measures for itself
 //
-// Half of the pings go to the nearest peers measured so far, the others to any peer. With only near peers, long distances would be wrong;
-// with only far ones, short distances (the Vivaldi paper, section 4.2). A new node measures more often.
+// Half of the pings go to the nearest peers measured so far, the others to any peer. With only near
+// peers, long distances would be wrong; with only far ones, short distances (the Vivaldi paper,
+// section 4.2). A new node measures more often.
 //
-// A busy process or a queue on the way makes a sample too long, but nothing makes it too short. So the minimum of a peer's recent samples
-// is used.
+// A busy process or a queue on the way makes a sample too long, but nothing makes it too short. So
+// the minimum of a peer's recent samples is used.
 import {
   COORDINATE_MS,
   type Coordinate,
@@ -25,7 +27,10 @@ import { COORDINATE_COUNTS } from '../counts.ts'
 import { Coordinates } from './coordinates.ts'
 
 export interface CoordinatesOptions {
-  /** Milliseconds from one measured round trip to the next, give or take a quarter. For the first 32 it is a tenth of that. */
+  /**
+   * Milliseconds from one measured round trip to the next, give or take a quarter. For the first 32
+   * it is a tenth of that.
+   */
   readonly coordinatesEveryMs: number
 }
 
@@ -45,7 +50,10 @@ const NEAREST = 16
 /** Samples kept of each peer. */
 const SAMPLES = 4
 
-/** A peer that leaves this many pings in a row unanswered is not pinged any more, until it connects again or pings itself. */
+/**
+ * A peer that leaves this many pings in a row unanswered is not pinged any more, until it connects
+ * again or pings itself.
+ */
 const MAX_UNANSWERED = 3
 
 /** The first pings follow each other this many times faster. */
@@ -97,7 +105,10 @@ export class RoundTrips {
     if (this.#peers.size === 0) this.#dueAt = undefined
   }
 
-  /** A peer sent a ping. A node that has measured nothing yet answers with its initial coordinate, at zero. Otherwise no node could ever begin. */
+  /**
+   * A peer sent a ping. A node that has measured nothing yet answers with its initial coordinate,
+   * at zero. Otherwise no node could ever begin.
+   */
   answer(to: NodeId, id: number): void {
     const { send, wall } = this.#init
     // A ping asks for the wall clock by having an id of at least TIMED_PING.
@@ -105,7 +116,10 @@ export class RoundTrips {
     send(to, { type: 'pong', id, coordinates: this.#coordinates.own, ...time })
   }
 
-  /** A peer sent a pong. Returns how long the round trip took, unless the pong was not asked for or came too late. */
+  /**
+   * A peer sent a pong. Returns how long the round trip took, unless the pong was not asked for or
+   * came too late.
+   */
   answered(
     from: NodeId,
     { id, coordinates }: Message & { type: 'pong' },

@@ -1,10 +1,12 @@
 // Divides a limited resource so that no peer and no address can take all of it.
 //
-// A holder gets another slot only while it holds less than a multiple of what is still free (a dynamic threshold, as in the packet buffers
-// of switches). So one peer gets at most two thirds, one address four fifths, and the next holder the same fraction of the rest. Fixed
-// quotas would have to be small, and would turn away the many honest nodes behind one router or on one machine.
+// A holder gets another slot only while it holds less than a multiple of what is still free (a
+// dynamic threshold, as in the packet buffers of switches). So one peer gets at most two thirds,
+// one address four fifths, and the next holder the same fraction of the rest. Fixed quotas would
+// have to be small, and would turn away the many honest nodes behind one router or on one machine.
 //
-// Peer ids are free to create, so the address is what stops an attacker. The peer's share protects others at the same address.
+// Peer ids are free to create, so the address is what stops an attacker. The peer's share protects
+// others at the same address.
 import { CountMap } from '@halley/model'
 
 const MULTIPLES = { peer: 2, address: 4 } as const
@@ -35,7 +37,10 @@ export class Shares {
     return free > 0 && holders.every((holder) => this.#held.of(holder) < multipleOf(holder) * free)
   }
 
-  /** Charges a slot to each of the holders, room or not. Returns a function that frees it, which is idempotent. */
+  /**
+   * Charges a slot to each of the holders, room or not. Returns a function that frees it, which is
+   * idempotent.
+   */
   take(holders: readonly Holder[]): () => void {
     let isFree = false
     this.#count(holders, 1)

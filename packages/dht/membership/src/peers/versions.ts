@@ -1,12 +1,15 @@
-// Tracks which version of Halley each peer runs, and the lowest protocol level among the members. A node's
-// status shows both. A release that adds formats may store them only once `readByAll` has its level.
+// Tracks which version of Halley each peer runs, and the lowest protocol level among the members. A
+// node's status shows both. A release that adds formats may store them only once `readByAll` has
+// its level.
 //
-// A node counts with the level that it announced last. The members' levels are stored, so neither their being
-// down nor a restart of this node changes an answer. These are the members:
+// A node counts with the level that it announced last. The members' levels are stored, so neither
+// their being down nor a restart of this node changes an answer. These are the members:
 //
 //   ring              the nodes that have joined, until they leave or are removed
-//   private overlay   the connected nodes, and those that were lost less than a minute ago; then the overlay forgets them, too
-//   open overlay      the connected nodes. Nothing is stored, so a stranger has no influence once it is gone
+//   private overlay   the connected nodes, and those that were lost less than a minute ago; then
+//                     the overlay forgets them, too
+//   open overlay      the connected nodes. Nothing is stored, so a stranger has no influence once
+//                     it is gone
 import {
   type Deadline,
   LruMap,
@@ -127,7 +130,8 @@ export class PeerVersions {
     const stored = new Map<NodeId, PeerVersion>()
     let readByAll = this.#ownLevel
     for (const [node, version] of this.#members) {
-      // A member whose stored level is below OLDEST_PEER, or unknown, can come back only with that level.
+      // A member whose stored level is below OLDEST_PEER, or unknown, can come back only with that
+      // level.
       readByAll = Math.min(readByAll, Math.max(version?.forms ?? 0, OLDEST_PEER.forms))
       if (version !== undefined && this.#init.cluster !== 'open overlay') stored.set(node, version)
     }

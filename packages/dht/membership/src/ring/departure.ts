@@ -1,5 +1,5 @@
-// The state machine of a node that permanently leaves the ring, the cluster's explicit membership list (membership.ts). Each step waits for
-// the one before.
+// The state machine of a node that permanently leaves the ring, the cluster's explicit membership
+// list (membership.ts). Each step waits for the one before.
 //
 //   storing ──► telling ──► moving ──► gone
 //
@@ -8,22 +8,31 @@
 //   moving    The node hands its copies over to the nodes that are now responsible for them.
 //   gone      It holds nothing any more.
 //
-// An operator starts this, here or at another node. It also starts when a node finds on its disk that it was leaving, or has left and still
-// holds copies, because it crashed while leaving.
+// An operator starts this, here or at another node. It also starts when a node finds on its disk
+// that it was leaving, or has left and still holds copies, because it crashed while leaving.
 import type { Deadline, Failure, Millis } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 
 export type DeparturePhase = 'storing' | 'telling' | 'moving' | 'gone'
 
 export type DepartureEffect =
-  /** This node has left the ring, and everything it holds must go to its homes. Repeated until `vacated` says that nothing is left. */
+  /**
+   * This node has left the ring, and everything it holds must go to its homes. Repeated until
+   * `vacated` says that nothing is left.
+   */
   | { readonly type: 'vacate' }
-  /** Answers an operator's `leave`, once: when a removal is durable, or when this node itself has handed everything over. */
+  /**
+   * Answers an operator's `leave`, once: when a removal is durable, or when this node itself has
+   * handed everything over.
+   */
   | { readonly type: 'membership.departed'; readonly id: number; readonly failure?: Failure }
   /** This node has left the ring and holds nothing any more, so it may stop. */
   | { readonly type: 'membership.gone' }
 
-/** Milliseconds between two counts of the remaining copies. The time doubles while nothing moves, up to the second value. */
+/**
+ * Milliseconds between two counts of the remaining copies. The time doubles while nothing moves, up
+ * to the second value.
+ */
 const RECHECK_MS = 500
 const MAX_RECHECK_MS = 16_000
 

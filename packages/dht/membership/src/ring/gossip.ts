@@ -1,15 +1,18 @@
-// Gossip spreads what nodes know of the ring's members (Dynamo, section 4.8.1). About once a second, a node compares its members with those
-// of one other node, and each gives the other what it lacks.
+// Gossip spreads what nodes know of the ring's members (Dynamo, section 4.8.1). About once a
+// second, a node compares its members with those of one other node, and each gives the other what
+// it lacks.
 //
 //   A ── gossip: 64 hashes ──────────────────► B
 //   A ◄─ gossiped: B's 64 hashes, and B's members of the groups that differ ── B     (usually none)
 //   A ── members: A's members of the groups that still differ ────────────────► B     (usually not sent)
 //
-// The members are divided into 64 groups, each with a hash (members.ts). With n members, news reaches all of them in O(log n) rounds. Each
-// round draws its partner: usually a member that is up, sometimes one that is down, in case it is back, and sometimes an outsider. An
-// outsider is a seed (a bootstrap node) or a connected node that is not known to be a member. Through outsiders, two rings that formed
-// separately find each other (section 4.8.2). Nodes that start together may form such rings, so each outsider is asked as soon as it is
-// connected. If an early round overtakes its answer, it is asked again in the next regular one.
+// The members are divided into 64 groups, each with a hash (members.ts). With n members, news
+// reaches all of them in O(log n) rounds. Each round draws its partner: usually a member that is
+// up, sometimes one that is down, in case it is back, and sometimes an outsider. An outsider is a
+// seed (a bootstrap node) or a connected node that is not known to be a member. Through outsiders,
+// two rings that formed separately find each other (section 4.8.2). Nodes that start together may
+// form such rings, so each outsider is asked as soon as it is connected. If an early round
+// overtakes its answer, it is asked again in the next regular one.
 import {
   type Deadline,
   GOSSIP_MEMBERS,
@@ -25,9 +28,15 @@ import type { Members } from './members.ts'
 export interface GossipOptions {
   /** Milliseconds between two rounds of gossip, give or take a quarter. */
   readonly gossipEveryMs: number
-  /** While members are up, the percentage of gossip rounds that go to a node that is not a member, if there is one. */
+  /**
+   * While members are up, the percentage of gossip rounds that go to a node that is not a member,
+   * if there is one.
+   */
   readonly gossipOutsidePercent: number
-  /** While members are up, the percentage of gossip rounds that go to a member that is down, if there is one. */
+  /**
+   * While members are up, the percentage of gossip rounds that go to a member that is down, if
+   * there is one.
+   */
   readonly gossipDownPercent: number
 }
 
@@ -60,7 +69,10 @@ export class Gossip {
   readonly #connected = new Set<NodeId>()
   /** Outsiders that were connected and have not been asked since. */
   readonly #unasked = new Set<NodeId>()
-  /** Connected nodes whose answers were no longer awaited, because the next round was brought forward. */
+  /**
+   * Connected nodes whose answers were no longer awaited, because the next round was brought
+   * forward.
+   */
   readonly #overtaken = new Set<NodeId>()
   #dueAt: Millis | undefined
   /** Whether the next round was brought forward by `gossipSoon`. */
@@ -120,7 +132,8 @@ export class Gossip {
       this.#overtaken.add(this.#asked.to)
     this.#isEarly = false
     const partner = this.#nextUnasked() ?? this.#choosePartner()
-    // While outsiders wait to be asked, rounds are eight times as frequent. They are not simultaneous, because only the last partner's answer is awaited.
+    // While outsiders wait to be asked, rounds are eight times as frequent. They are not
+    // simultaneous, because only the last partner's answer is awaited.
     const everyMs = this.#unasked.size > 0 ? options.gossipEveryMs / 8 : options.gossipEveryMs
     this.#dueAt = now + Math.ceil(everyMs * (0.75 + prng.next() / 2))
     if (partner !== undefined) this.#ask(partner)
@@ -160,7 +173,10 @@ export class Gossip {
       this.#send(from, { type: 'members', id: message.id, partitions, members: lacking })
   }
 
-  /** Members of the groups that differ from the other node's. If one message cannot hold them all, it begins with a random one. */
+  /**
+   * Members of the groups that differ from the other node's. If one message cannot hold them all,
+   * it begins with a random one.
+   */
   #differingFrom(digest: Uint8Array): Member[] {
     const differing = this.#init.members.differing(digest)
     if (differing.length <= GOSSIP_MEMBERS) return differing
@@ -193,7 +209,8 @@ export class Gossip {
     const up = others.filter((id) => !isDown(id))
     const down = others.filter(isDown)
     const outside = this.#outsiders()
-    // Both chances are always drawn, so that the random numbers after them do not depend on which nodes are down.
+    // Both chances are always drawn, so that the random numbers after them do not depend on which
+    // nodes are down.
     const goOut = prng.chance(options.gossipOutsidePercent / 100)
     const goDown = prng.chance(options.gossipDownPercent / 100)
     for (const candidates of [goOut ? outside : [], goDown ? down : [], up, outside, down])

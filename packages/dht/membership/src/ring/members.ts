@@ -1,5 +1,6 @@
-// The members of the ring that this node has heard of, with one record for each. Of two records of the same member, the later one wins. So
-// the order in which records arrive makes no difference, nor does one that arrives twice.
+// The members of the ring that this node has heard of, with one record for each. Of two records of
+// the same member, the later one wins. So the order in which records arrive makes no difference,
+// nor does one that arrives twice.
 //
 // Two nodes find out where they differ by comparing 64 hashes, one for each group of members:
 //
@@ -23,7 +24,10 @@ export class Members {
   readonly #groups: Map<NodeId, Member>[] = Array.from({ length: GOSSIP_GROUPS }, () => new Map())
   readonly #digest = new Uint8Array(GOSSIP_DIGEST_BYTES)
 
-  /** Merges a record. Returns false if it is not newer than the known one, or if the member limit is reached. */
+  /**
+   * Merges a record. Returns false if it is not newer than the known one, or if the member limit is
+   * reached.
+   */
   merge(member: Member): boolean {
     const known = this.#members.get(member.id)
     if (known === undefined && this.#members.size >= MEMBERS) return false
@@ -49,7 +53,9 @@ export class Members {
     return this.all().filter(({ status }) => status === 'joined')
   }
 
-  /** The hashes of all groups, as a copy. They are equal at two nodes that have the same records. */
+  /**
+   * The hashes of all groups, as a copy. They are equal at two nodes that have the same records.
+   */
   digest(): Uint8Array {
     return this.#digest.slice()
   }

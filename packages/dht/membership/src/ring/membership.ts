@@ -1,14 +1,15 @@
-// The membership of a cluster with ring placement, at one node. With a ring, nodes join and leave explicitly, and each knows all members;
-// ring.ts assigns keys to them. This state machine joins, learns of other members by gossip, stores their records, and leaves
-// (departure.ts).
+// The membership of a cluster with ring placement, at one node. With a ring, nodes join and leave
+// explicitly, and each knows all members; ring.ts assigns keys to them. This state machine joins,
+// learns of other members by gossip, stores their records, and leaves (departure.ts).
 //
 //   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is rebuilt ──► `moved`
 //
-// A node announces nothing about itself that a crash could still lose. So it neither sends nor answers gossip until its own record is
-// durable.
+// A node announces nothing about itself that a crash could still lose. So it neither sends nor
+// answers gossip until its own record is durable.
 //
-// A node leaves in four phases: `storing` its record with the status `left`, `telling` another member and storing that this one knows (`announced`),
-// `moving` its copies to their new homes, and `gone`. It also leaves if gossip says that an operator has removed it.
+// A node leaves in four phases: `storing` its record with the status `left`, `telling` another
+// member and storing that this one knows (`announced`), `moving` its copies to their new homes, and
+// `gone`. It also leaves if gossip says that an operator has removed it.
 import {
   Counts,
   type Deadline,
@@ -54,7 +55,10 @@ export interface RingStart {
   readonly rejoin: boolean
 }
 
-/** The driver performs the effects with a dot in their names. The others are for the replication core. */
+/**
+ * The driver performs the effects with a dot in their names. The others are for the replication
+ * core.
+ */
 export type MembershipEffect =
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
   /** Writes the membership to the disk, one at a time. Answered by `stored` or `unstored`. */
@@ -171,7 +175,10 @@ export class Membership {
 
   // ── leaving ──
 
-  /** An operator makes `member` leave permanently: this node itself, or one that will not come back. Answered by `membership.departed`. */
+  /**
+   * An operator makes `member` leave permanently: this node itself, or one that will not come back.
+   * Answered by `membership.departed`.
+   */
   leave(id: number, member: NodeId, now: Millis): void {
     this.#now = now
     const known = this.#members.get(member)
@@ -188,7 +195,10 @@ export class Membership {
     this.#makeRing()
   }
 
-  /** Answers `vacate`: this many copies are still here, or may still be stored here, and are not at all of their homes. */
+  /**
+   * Answers `vacate`: this many copies are still here, or may still be stored here, and are not at
+   * all of their homes.
+   */
   vacated(left: number): void {
     this.#departure.vacated(left)
   }
@@ -260,7 +270,10 @@ export class Membership {
     this.#makeRing()
   }
 
-  /** Another node has a newer record of this one, which has replaced the local one. If it is wrong, it is corrected. */
+  /**
+   * Another node has a newer record of this one, which has replaced the local one. If it is wrong,
+   * it is corrected.
+   */
   #mergeOwnRecord(heard: Member): void {
     this.#isOwnDurable = false
     const corrected = this.#own === undefined ? undefined : correctedRecord(this.#own, heard)
@@ -269,7 +282,10 @@ export class Membership {
     else this.#members.merge(corrected)
   }
 
-  /** A member knows this node's own record. If that says that the node has left, the node may hand over its copies. */
+  /**
+   * A member knows this node's own record. If that says that the node has left, the node may hand
+   * over its copies.
+   */
   #ownRecordIsKnown(): void {
     if (this.#departure.phase !== 'telling' || this.#isLeavingKnown) return
     this.#isLeavingKnown = true

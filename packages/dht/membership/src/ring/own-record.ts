@@ -1,12 +1,13 @@
-// A node's own entry in the ring's membership list, and how it changes. Joining and leaving are explicit, and a restart is neither. At a
-// start:
+// A node's own entry in the ring's membership list, and how it changes. Joining and leaving are
+// explicit, and a restart is neither. At a start:
 //
 //   the disk is empty    it joins
 //   it has joined        it is still a member
 //   it is leaving        it continues leaving
 //   it has left          it joins again only if an operator says so
 //
-// A node counts as leaving until another member knows that it has left. Until then the others rely on it.
+// A node counts as leaving until another member knows that it has left. Until then the others rely
+// on it.
 import type { Failure, Member, Membership, NodeId } from '@halley/model'
 
 export type RingStatus = 'new' | 'joined' | 'leaving' | 'left'
@@ -20,7 +21,9 @@ export function ringStatusOf(membership: Membership | undefined, self: NodeId): 
 /** What a node announces about itself. */
 export type Profile = Pick<Member, 'weight' | 'zone' | 'addresses'>
 
-/** The node's own record after a start: the known one if it is still right, otherwise a newer one. */
+/**
+ * The node's own record after a start: the known one if it is still right, otherwise a newer one.
+ */
 export function ownRecord(
   self: NodeId,
   known: Member | undefined,
@@ -39,8 +42,9 @@ export function leftRecord({ id, stamp, weight }: Member): Member {
 }
 
 /**
- * The node has received a record of itself that is newer than its own, perhaps because its disk was restored from a backup. Returns a still
- * newer record that restates its profile. Undefined if an operator has removed the node: a removal stands.
+ * The node has received a record of itself that is newer than its own, perhaps because its disk was
+ * restored from a backup. Returns a still newer record that restates its profile. Undefined if an
+ * operator has removed the node: a removal stands.
  */
 export function correctedRecord(own: Member, received: Member): Member | undefined {
   return received.status === 'left' ? undefined : { ...own, stamp: received.stamp + 1 }

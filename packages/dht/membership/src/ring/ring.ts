@@ -1,13 +1,16 @@
-// The ring tells which nodes are responsible for a key (Dynamo, sections 4.2, 4.3 and 6.2). The positions of keys fall into Q equal
-// partitions, and each partition has a preference list of distinct nodes.
+// The ring tells which nodes are responsible for a key (Dynamo, sections 4.2, 4.3 and 6.2). The
+// positions of keys fall into Q equal partitions, and each partition has a preference list of
+// distinct nodes.
 //
 //   key ──SHA-256──► position 6a3f… ──first log2(Q) bits──► partition 0x6a3 ──lowest bids──► [C, A, F, …]
 //
-// Each member makes a bid for each partition (tokens.ts). So the list depends only on which members have joined. Two nodes that know the
-// same members have the same ring, and there is no table to reconcile.
+// Each member makes a bid for each partition (tokens.ts). So the list depends only on which members
+// have joined. Two nodes that know the same members have the same ring, and there is no table to
+// reconcile.
 //
-// Zones. The list begins with the best node of each zone, then comes the second best of each, and so on. So the N homes of an object (the
-// first N nodes of the list, which store it) lie in N different zones, or in all zones if there are fewer.
+// Zones. The list begins with the best node of each zone, then comes the second best of each, and
+// so on. So the N homes of an object (the first N nodes of the list, which store it) lie in N
+// different zones, or in all zones if there are fewer.
 import {
   type Key,
   type Member,
@@ -40,7 +43,9 @@ export class Ring implements Ranges {
   readonly #self: NodeId
   /** Q, the number of partitions. */
   readonly partitions: number
-  /** A ring knows all its nodes, so a list with fewer than N does not mean that some are unknown. */
+  /**
+   * A ring knows all its nodes, so a list with fewer than N does not mean that some are unknown.
+   */
   readonly complete = true
   readonly #bits: number
   #bidders: readonly Bidder[] = []
@@ -80,7 +85,10 @@ export class Ring implements Ranges {
     return true
   }
 
-  /** The key's preference list: up to REPLICAS distinct nodes, its homes first. Empty if no node has joined. */
+  /**
+   * The key's preference list: up to REPLICAS distinct nodes, its homes first. Empty if no node has
+   * joined.
+   */
   list(key: Key): readonly NodeId[] {
     const word = Number.parseInt(sha256(key).slice(0, 8), 16)
     return this.listOf(this.#bits === 0 ? 0 : word >>> (32 - this.#bits))
@@ -92,13 +100,18 @@ export class Ring implements Ranges {
     return this.#lists[partition]
   }
 
-  /** The ranges of keys of which this node is among the first `n`. Neighbouring partitions with the same homes are joined to one range. */
+  /**
+   * The ranges of keys of which this node is among the first `n`. Neighbouring partitions with the
+   * same homes are joined to one range.
+   */
   of(n: number): readonly Range[] {
     this.#ranges[n] ??= this.#find(n, (homes) => homes.includes(this.#self))
     return this.#ranges[n]
   }
 
-  /** The ranges of all keys, whichever nodes are their homes. In a large ring, only this node's own. */
+  /**
+   * The ranges of all keys, whichever nodes are their homes. In a large ring, only this node's own.
+   */
   everywhere(n: number): readonly Range[] {
     return this.#bidders.length > SURVEYED_NODES ? this.of(n) : this.#find(n, () => true)
   }
@@ -108,8 +121,9 @@ export class Ring implements Ranges {
     const add = (prefix: number, bits: number, homes: readonly NodeId[] = []): void => {
       if (homes.length > 0) found.push({ prefix, bits, homes })
     }
-    // Joins the partitions below a prefix into ranges. If they all have the same homes, it returns these (an empty list if they are not wanted).
-    // Otherwise it adds the prefix's ranges to `found`, and returns undefined.
+    // Joins the partitions below a prefix into ranges. If they all have the same homes, it returns
+    // these (an empty list if they are not wanted). Otherwise it adds the prefix's ranges to
+    // `found`, and returns undefined.
     const join = (prefix: number, bits: number): readonly NodeId[] | undefined => {
       if (bits === this.#bits) {
         const homes = this.listOf(prefix).slice(0, n)

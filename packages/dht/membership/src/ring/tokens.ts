@@ -1,14 +1,18 @@
-// Assigns the ring's partitions (ring.ts) to nodes. This replaces Dynamo's stored tokens. Each node makes a bid for each partition, and the
-// lowest bids win. This is weighted rendezvous hashing (Thaler and Ravishankar 1998; the weights are by Schindelhauer and Schomaker 2005).
+// Assigns the ring's partitions (ring.ts) to nodes. This replaces Dynamo's stored tokens. Each node
+// makes a bid for each partition, and the lowest bids win. This is weighted rendezvous hashing
+// (Thaler and Ravishankar 1998; the weights are by Schindelhauer and Schomaker 2005).
 //
-//   bid = -ln(u) / weight        u lies between 0 and 1, and is computed from the node's id and the partition
+//   bid = -ln(u) / weight        u lies between 0 and 1, and is computed from the node's id and the
+//                                partition
 //
-// So each node wins partitions in proportion to its weight. A node that joins takes over exactly the partitions for which it bids lower. If
-// a node leaves, its partitions go to the next lowest bidders. Nothing else moves.
+// So each node wins partitions in proportion to its weight. A node that joins takes over exactly
+// the partitions for which it bids lower. If a node leaves, its partitions go to the next lowest
+// bidders. Nothing else moves.
 //
-// If all u were independent, the nodes' shares would vary randomly. So each node spreads its u evenly. Over all Q partitions, u
-// falls once into each of the Q intervals of width 1/Q. The node's own permutation of the partitions decides the order, and a hash decides
-// the position within the interval. That halves the differences.
+// If all u were independent, the nodes' shares would vary randomly. So each node spreads its u
+// evenly. Over all Q partitions, u falls once into each of the Q intervals of width 1/Q. The node's
+// own permutation of the partitions decides the order, and a hash decides the position within the
+// interval. That halves the differences.
 import { type NodeId, sha256 } from '@halley/model'
 
 /** A node's bids for all partitions. */
@@ -30,7 +34,8 @@ export class Tokens {
     return -Math.log(u) / this.#weight
   }
 
-  // A permutation, because each step can be undone: multiplying by an odd number, adding, and folding the upper half onto the lower.
+  // A permutation, because each step can be undone: multiplying by an odd number, adding, and
+  // folding the upper half onto the lower.
   #permuted(partition: number): number {
     const constants = this.#constants
     const mask = (1 << this.#bits) - 1
@@ -44,7 +49,10 @@ export class Tokens {
     return permuted
   }
 
-  /** A number between 0 and 1: 32 bits of a hash of the node and the partition (the finalizer of MurmurHash3, twice). */
+  /**
+   * A number between 0 and 1: 32 bits of a hash of the node and the partition (the finalizer of
+   * MurmurHash3, twice).
+   */
   #remainder(partition: number): number {
     const inner = finalized(partition ^ (this.#constants[2 * ROUNDS] as number))
     const outer = finalized(inner ^ (this.#constants[2 * ROUNDS + 1] as number))

@@ -1,4 +1,5 @@
-// A number for each key, such as the requests in flight from each client, and their total. A key whose number is 0 takes no memory.
+// A number for each key, such as the requests in flight from each client, and their total. A key
+// whose number is 0 takes no memory.
 export class CountMap<K> {
   readonly #counts = new Map<K, number>()
   total = 0

@@ -1,14 +1,15 @@
-// A priority queue of deadlines. The node's state machines use it instead of timers, and the code that drives them sleeps until `next`.
+// A priority queue of deadlines. The node's state machines use it instead of timers, and the code
+// that drives them sleeps until `next`.
 //
-// Most deadlines are cancelled before they are due, and most are set with one of a few delays, such as 1 s and 5 s. So the deadlines are
-// kept in sorted lists (runs). A new deadline is appended to a run whose last deadline is not later. In effect there is a run for each
-// delay:
+// Most deadlines are cancelled before they are due, and most are set with one of a few delays, such
+// as 1 s and 5 s. So the deadlines are kept in sorted lists (runs). A new deadline is appended to a
+// run whose last deadline is not later. In effect there is a run for each delay:
 //
 //   now 0   +5 s, +1 s      [5000]              [1000]
 //   now 7   +5 s, +1 s      [5000 5007]         [1000 1007]
 //
-// The next deadline is the first one of some run. If a deadline fits nowhere and there are MAX_RUNS runs already, it is inserted into the
-// first run. Cancelled deadlines are removed lazily.
+// The next deadline is the first one of some run. If a deadline fits nowhere and there are MAX_RUNS
+// runs already, it is inserted into the first run. Cancelled deadlines are removed lazily.
 import type { Deadline, Millis } from '../time.ts'
 
 interface Entry<T> {
@@ -32,7 +33,10 @@ export class Deadlines<T> {
   #runs: Run<T>[] = []
   #order = 0
   #cancelled = 0
-  /** Cache of `next`, which a driver calls after every input. Null if the deadlines have changed since. */
+  /**
+   * Cache of `next`, which a driver calls after every input. Null if the deadlines have changed
+   * since.
+   */
   #next: Deadline | undefined | null
 
   /** Sets a deadline. Deadlines with the same time are due in the order in which they were set. */

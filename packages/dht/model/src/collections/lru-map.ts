@@ -1,10 +1,12 @@
 // An LRU map: when it is full, the least recently used entry is evicted.
 //
-// The order is a linked list, so using an entry allocates nothing. Moving it to the end of a Map would rebuild the Map's table again and
-// again, and the old tables would keep their values in memory (transit-map.ts).
+// The order is a linked list, so using an entry allocates nothing. Moving it to the end of a Map
+// would rebuild the Map's table again and again, and the old tables would keep their values in
+// memory (transit-map.ts).
 //
-// The package `lru-cache` is about as fast, but allocates for its maximum at once: 217 KB for 10,000 entries, where an empty LruMap takes
-// 0.3 KB. A node has about a hundred of these maps, most of them nearly empty, and the lab runs thousands of nodes in one process.
+// The package `lru-cache` is about as fast, but allocates for its maximum at once: 217 KB for
+// 10,000 entries, where an empty LruMap takes 0.3 KB. A node has about a hundred of these maps,
+// most of them nearly empty, and the lab runs thousands of nodes in one process.
 
 interface Entry<K, V> {
   readonly key: K

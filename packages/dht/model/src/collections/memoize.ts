@@ -1,7 +1,11 @@
-// Memoizes a pure function that every request calls with the same few arguments, such as the source of a class or the id of a member.
+// Memoizes a pure function that every request calls with the same few arguments, such as the source
+// of a class or the id of a member.
 import { interned } from './interned.ts'
 
-/** @param max how many results are cached. A full cache is emptied, which costs less than tracking which result is the oldest */
+/**
+ * @param max how many results are cached. A full cache is emptied, which costs less than tracking
+ *   which result is the oldest
+ */
 export function memoize<Argument, Result>(
   max: number,
   compute: (argument: Argument) => Result

@@ -1,5 +1,6 @@
-// A map ordered by its keys, as in a database. It holds the data of the in-memory storage, the log's changes that are not in the database
-// yet, and the simulator's disks. Keys of bytes are given as Latin-1 text.
+// A map ordered by its keys, as in a database. It holds the data of the in-memory storage, the
+// log's changes that are not in the database yet, and the simulator's disks. Keys of bytes are
+// given as Latin-1 text.
 
 /** The keys between two bounds, which are excluded. */
 export interface TextSpan {
@@ -35,7 +36,8 @@ export class SortedMap<V> {
   delete(key: string): void {
     if (!this.#values.delete(key) || this.#sorted === undefined) return
     if (this.#deleted.add(key).size <= this.#values.size) return
-    // Sorting again is cheaper now, and a map that is not scanned any more must not keep its old keys.
+    // Sorting again is cheaper now, and a map that is not scanned any more must not keep its old
+    // keys.
     this.#sorted = undefined
     this.#added = []
     this.#deleted.clear()
@@ -49,8 +51,9 @@ export class SortedMap<V> {
   }
 
   /**
-   * The first `max` keys within the span, in order. Scans alternate with writes, and most scans want few keys. So a scan searches the unsorted keys
-   * (`#added`) one by one. They are sorted in only when these searches have cost as much as sorting.
+   * The first `max` keys within the span, in order. Scans alternate with writes, and most scans
+   * want few keys. So a scan searches the unsorted keys (`#added`) one by one. They are sorted in
+   * only when these searches have cost as much as sorting.
    */
   keys({ after: low, before: high, reverse }: TextSpan, max = Number.POSITIVE_INFINITY): string[] {
     if (this.#sorted === undefined) [this.#sorted, this.#added] = [[], [...this.#values.keys()]]

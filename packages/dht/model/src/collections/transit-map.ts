@@ -1,13 +1,13 @@
-// A map for entries that live only briefly, such as one for each request in progress. It works like a Map, and is easier on the garbage
-// collector.
+// A map for entries that live only briefly, such as one for each request in progress. It works like
+// a Map, and is easier on the garbage collector.
 //
-// When entries come and go, a Map copies its table again and again. An old table still refers to its values and to the next table. Once the
-// garbage collector has moved one of these tables to the old generation, all later ones and their values stay in memory until the next full
-// collection.
+// When entries come and go, a Map copies its table again and again. An old table still refers to
+// its values and to the next table. Once the garbage collector has moved one of these tables to the
+// old generation, all later ones and their values stay in memory until the next full collection.
 //
-// This map keeps its values in an array, and its Map has only their indices. The value is removed from the array when its key is deleted.
-// With 100 entries of 1 KB at a time, an entry costs 0.3 µs of CPU instead of 0.8 µs. A single node with 100 concurrent puts needs 20 %
-// less CPU for each.
+// This map keeps its values in an array, and its Map has only their indices. The value is removed
+// from the array when its key is deleted. With 100 entries of 1 KB at a time, an entry costs 0.3 µs
+// of CPU instead of 0.8 µs. A single node with 100 concurrent puts needs 20 % less CPU for each.
 export class TransitMap<K, V> {
   /** For each key, the index of its value. */
   #indices = new Map<K, number>()
@@ -30,7 +30,8 @@ export class TransitMap<K, V> {
   set(key: K, value: V): this {
     let index = this.#indices.get(key)
     if (index === undefined) {
-      // Start with a new Map when empty: a Map that has reached V8's old generation allocates all its later tables there.
+      // Start with a new Map when empty: a Map that has reached V8's old generation allocates all
+      // its later tables there.
       if (this.#indices.size === 0) this.#indices = new Map()
       index = this.#free.pop() ?? this.#values.length
       this.#indices.set(key, index)

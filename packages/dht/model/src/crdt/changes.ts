@@ -1,8 +1,10 @@
-// Records what a handler has done to a state in that state's tree (tree.ts). Handlers work on plain data, so their writes are found by comparing the new state
-// with the tree. The sandbox adds the writes that have left no difference, such as adding an element that a set has already.
+// Records what a handler has done to a state in that state's tree (tree.ts). Handlers work on plain
+// data, so their writes are found by comparing the new state with the tree. The sandbox adds the
+// writes that have left no difference, such as adding an element that a set has already.
 //
-// A write inside an entry of a map also renews the entry, and repeats the values of its `latest` fields with their old ranks. So if the entry is removed
-// concurrently, it survives with those values. Its counters, sets and maps keep only what the removal has not seen.
+// A write inside an entry of a map also renews the entry, and repeats the values of its `latest`
+// fields with their old ranks. So if the entry is removed concurrently, it survives with those
+// values. Its counters, sets and maps keep only what the removal has not seen.
 import { ModelError } from '../errors.ts'
 import type { Millis } from '../time.ts'
 import type { Value } from '../values/collections.ts'
@@ -34,10 +36,15 @@ import {
 } from './tree.ts'
 import type { Write } from './writers.ts'
 
-/** The entries that a handler has assigned, added or set: for each container, the path to it and the keys. */
+/**
+ * The entries that a handler has assigned, added or set: for each container, the path to it and the
+ * keys.
+ */
 export type Written = readonly (readonly [path: readonly Value[], keys: readonly Value[]])[]
 
-/** The object's code shares its heap with the script that reports them, and so can forge the report. */
+/**
+ * The object's code shares its heap with the script that reports them, and so can forge the report.
+ */
 export function isWritten(value: unknown): value is Written {
   const isPair = (pair: unknown): boolean =>
     Array.isArray(pair) && pair.length === 2 && pair.every(Array.isArray)
@@ -46,15 +53,22 @@ export function isWritten(value: unknown): value is Written {
 
 /**
  * - `write`: a client or a merge has changed the state.
- * - `tick`: a timer has. Its undeclared fields keep their ranks, which so name the last request that has assigned them (exactness.ts).
- * - `creation`: the same, for the object's first state. Its undeclared fields count as initial values.
- * - `baseline`: the differences are no operations, but data that the object is given, such as by an upgrade. Both sides of a partition may be given the same
- *   data, so it must not add up, beat an assignment, or keep an entry from being removed.
- * - `restore`: everything is removed and written again. A counter gets its number as a baseline, so that two restores do not add up.
+ * - `tick`: a timer has. Its undeclared fields keep their ranks, which so name the last request
+ *   that has assigned them (exactness.ts).
+ * - `creation`: the same, for the object's first state. Its undeclared fields count as initial
+ *   values.
+ * - `baseline`: the differences are no operations, but data that the object is given, such as by an
+ *   upgrade. Both sides of a partition may be given the same data, so it must not add up, beat an
+ *   assignment, or keep an entry from being removed.
+ * - `restore`: everything is removed and written again. A counter gets its number as a baseline, so
+ *   that two restores do not add up.
  */
 export type ChangeKind = 'write' | 'tick' | 'creation' | 'baseline' | 'restore'
 
-/** Changes the tree so that it has the state, which fits its declaration. Returns whether there was anything to record. */
+/**
+ * Changes the tree so that it has the state, which fits its declaration. Returns whether there was
+ * anything to record.
+ */
 export function recordChanges(
   tree: Tree,
   state: Value,
@@ -95,7 +109,10 @@ interface Place {
   readonly written: WrittenNode | undefined
   /** Whether it can be removed with the entry of a map. */
   readonly isInMap: boolean
-  /** The writes that its new marks stand for. A baseline borrows those of the entry that it changes, and so goes when that entry is removed. */
+  /**
+   * The writes that its new marks stand for. A baseline borrows those of the entry that it changes,
+   * and so goes when that entry is removed.
+   */
   readonly writes: readonly Write[]
 }
 
@@ -136,7 +153,8 @@ class Recorder {
       else before.delete(id)
     }
     for (const [key, part] of entriesOf(value)) record(key, part)
-    // Only a `latest` field can be missing. That is its value, because without a mark it would be its initial value again.
+    // Only a `latest` field can be missing. That is its value, because without a mark it would be
+    // its initial value again.
     if (container.type === 'record')
       for (const name of Object.keys(container.fields))
         if (!Object.hasOwn(value as object, name)) record(name, undefined)

@@ -1,9 +1,13 @@
-// The bytes of a tree (tree.ts), which follow the header in stored.ts. The nodes are in the order of the state, so they repeat neither its keys nor its values.
+// The bytes of a tree (tree.ts), which follow the header in stored.ts. The nodes are in the order
+// of the state, so they repeat neither its keys nor its values.
 //
 //   tree    declaration · stamp of the last write · lines · root
-//   node    for a container, a frame for each entry of its value, and then the key and the node of each other entry · marks · for a counter, its spans
-//   frame   length · node · 1 if the node is settled: it has neither a tombstone nor the last write, so the next write can copy it (excerpt.ts)
-//   write   0 for that of the previous mark in its entry, 1 for the last write, or else 2 plus the index of its line, and then its stamp, counted from the line's first
+//   node    for a container, a frame for each entry of its value, and then the key and the node of
+//           each other entry · marks · for a counter, its spans
+//   frame   length · node · 1 if the node is settled: it has neither a tombstone nor the last
+//           write, so the next write can copy it (excerpt.ts)
+//   write   0 for that of the previous mark in its entry, 1 for the last write, or else 2 plus the
+//           index of its line, and then its stamp, counted from the line's first
 import { PLAIN_VALUE_BYTES } from '../limits.ts'
 import { databaseOf } from '../record/version.ts'
 import { decodeBoxed, encodeValue, type Value } from '../values/value.ts'
@@ -36,7 +40,10 @@ import {
 } from './tree.ts'
 import { isArchive, type Line, soleWrite, type Write, Writers } from './writers.ts'
 
-/** A tree, and its last write if that has no dot yet. The line of that write is not among the tree's writers. */
+/**
+ * A tree, and its last write if that has no dot yet. The line of that write is not among the tree's
+ * writers.
+ */
 export interface OpenTree extends Tree {
   readonly open?: Write | undefined
 }
@@ -176,7 +183,9 @@ class NodeWriter {
     }
   }
 
-  /** Only a merge can leave a sum that is no safe integer, and the counter is then inexact anyway. */
+  /**
+   * Only a merge can leave a sum that is no safe integer, and the counter is then inexact anyway.
+   */
   #number(number: number, flags: number): void {
     this.#to.byte(flags | (number < 0 ? NEGATIVE : 0))
     this.#to.varint(Math.min(Math.abs(number), Number.MAX_SAFE_INTEGER))
@@ -208,7 +217,9 @@ export interface Head {
   readonly declaration: RecordDeclaration
   /** The bytes of the root. */
   readonly node: Uint8Array
-  /** Whether the bytes of a settled node stay valid. They do not if lines have gone into an archive. */
+  /**
+   * Whether the bytes of a settled node stay valid. They do not if lines have gone into an archive.
+   */
   readonly keepsLines: boolean
   /** @throws WireError, ModelError if the node is malformed, or is not that of this state */
   read(node: Uint8Array, state: Value): OpenTree
@@ -220,7 +231,8 @@ export function readHeadOfTree(bookkeeping: Uint8Array): Head {
   const { seal, actor, first, declaration } = readHeader(from)
   const lastAt = from.varint('a stamp', 0, LAST_STAMP)
   const stored = from.list('the lines', LINES, readLine)
-  // Adding the last write changes the lines, but the stamps of the nodes are counted from the stored ones.
+  // Adding the last write changes the lines, but the stamps of the nodes are counted from the
+  // stored ones.
   const writers = new Writers(stored.map((line) => ({ ...line })))
   if (seal !== SEAL.noLastWrite && lastAt <= writers.latest)
     throw new WireError('the last write is not the latest')

@@ -1,14 +1,17 @@
-// The increments of one counter. Those of one line (writers.ts) are summed up in a span, so the counter's size does not depend on their number.
+// The increments of one counter. Those of one line (writers.ts) are summed up in a span, so the
+// counter's size does not depend on their number.
 //
-// Removing a counter from a map undoes the increments that the removal has seen, and no others. If the line continues concurrently, its span no longer shows
-// how much those were. So a removed span stays behind as a tombstone, until its own line has seen the removal:
+// Removing a counter from a map undoes the increments that the removal has seen, and no others. If
+// the line continues concurrently, its span no longer shows how much those were. So a removed span
+// stays behind as a tombstone, until its own line has seen the removal:
 //
 //   both sides      [a 1–5: +3]
 //   one removes     [a 1–5: +3, removed]
 //   the other adds  [a 1–9: +5]
 //   merged          [a 1–9: +5] [a 1–5: +3, removed]       the counter is 2
 //
-// Riak keeps no such tombstone. There the result is 5 or 2, depending on which node has taken the increment.
+// Riak keeps no such tombstone. There the result is 5 or 2, depending on which node has taken the
+// increment.
 import type { Millis } from '../time.ts'
 import {
   haveOnePeriod,
@@ -19,7 +22,10 @@ import {
   type Write
 } from './writers.ts'
 
-/** The increments of a line from the stamp `from` to the stamp `at`. Two spans of a line are disjoint, or one contains the other. */
+/**
+ * The increments of a line from the stamp `from` to the stamp `at`. Two spans of a line are
+ * disjoint, or one contains the other.
+ */
 export interface Span extends Write {
   readonly from: Millis
   readonly sum: number
@@ -80,8 +86,9 @@ export function asRemoved(spans: Spans, { at }: Write): Spans {
 }
 
 /**
- * The spans without the tombstones that are no longer needed, because no concurrent write can have continued their spans. That is so if the line has made
- * the state's last write, or if its database has, and has archived the time of the removal. No tombstone outlasts the longest partition.
+ * The spans without the tombstones that are no longer needed, because no concurrent write can have
+ * continued their spans. That is so if the line has made the state's last write, or if its database
+ * has, and has archived the time of the removal. No tombstone outlasts the longest partition.
  */
 export function withoutTombstones(spans: Spans, last: Write): Spans {
   const isSettled = ({ line, removedAt }: Span): boolean => {
@@ -101,7 +108,10 @@ export function moved(spans: Spans, place: (line: Line) => Line): Spans {
   return summedUp(movable(spans, place).map((span) => ({ ...span, line: place(span.line) })))
 }
 
-/** The lines in the archive of everybody overlap in time. So their tombstones are subtracted first, while it is clear which span each belongs to. */
+/**
+ * The lines in the archive of everybody overlap in time. So their tombstones are subtracted first,
+ * while it is clear which span each belongs to.
+ */
 function movable(spans: Spans, place: (line: Line) => Line): Spans {
   return byLine(spans).flatMap((ofLine) => {
     if (!isGlobalArchive(place((ofLine[0] as Span).line))) return ofLine
@@ -121,8 +131,10 @@ interface Candidate extends Span {
 }
 
 /**
- * Merges the spans of two sides. A span goes if the other side has seen it, and has nothing left of it.
- * @param a has the later archive of everybody, whose sum includes what that side has seen of the other's old spans
+ * Merges the spans of two sides. A span goes if the other side has seen it, and has nothing left of
+ * it.
+ * @param a has the later archive of everybody, whose sum includes what that side has seen of the
+ *   other's old spans
  */
 export function mergeSpans(a: Side, b: Side, place: (line: Line) => Line): Spans {
   const candidatesOf = (side: Side): Candidate[] =>
@@ -140,7 +152,8 @@ export function mergeSpans(a: Side, b: Side, place: (line: Line) => Line): Spans
     const isShared = (span: Candidate): boolean =>
       ofLine.some((other) => other.side !== span.side && overlaps(other, span))
     const kept = ofLine.filter((span) => !span.isSeen || isShared(span))
-    // A removal that has seen the last increment of a span has seen them all, even if its side has not summed them up.
+    // A removal that has seen the last increment of a span has seen them all, even if its side has
+    // not summed them up.
     const removalOf = ({ at }: Span) =>
       kept.find((other) => other.at === at && isTombstone(other))?.removedAt
     return outermost(

@@ -113,8 +113,9 @@ export function initialOf(declaration: Declaration): Part {
 }
 
 /**
- * The value in the form of its type, for data that a client or earlier code has made: an array becomes a Set, a plain object a Map, and a missing field
- * gets its initial value. Anything else stays as it is, for `checkParts` to refuse.
+ * The value in the form of its type, for data that a client or earlier code has made: an array
+ * becomes a Set, a plain object a Map, and a missing field gets its initial value. Anything else
+ * stays as it is, for `checkParts` to refuse.
  */
 export function converted(declaration: Declaration, value: Part): Part {
   if (value === undefined) return initialOf(declaration)
@@ -136,8 +137,9 @@ export function converted(declaration: Declaration, value: Part): Part {
 }
 
 /**
- * Refuses a state that would grow far beyond its size if its records got their missing fields. The node's work is in proportion to the grown state, and an
- * entry of three bytes could have thousands of fields. It visits no field that is missing.
+ * Refuses a state that would grow far beyond its size if its records got their missing fields. The
+ * node's work is in proportion to the grown state, and an entry of three bytes could have thousands
+ * of fields. It visits no field that is missing.
  * @throws ModelError VALUE_INVALID
  */
 export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes: number): void {
@@ -247,7 +249,10 @@ function isComparable(value: unknown): boolean {
   return value === null || Number.isFinite(value) || timeOfDate(value) !== undefined
 }
 
-/** A text that stands for the key in a Map of the node. An author's numbers must not be keys there, because they could be chosen to collide. */
+/**
+ * A text that stands for the key in a Map of the node. An author's numbers must not be keys there,
+ * because they could be chosen to collide.
+ */
 export function idOf(key: EntryKey): string {
   return typeof key === 'string' && key.charCodeAt(0) !== 0 ? key : `\0${typeof key} ${key}`
 }

@@ -1,7 +1,10 @@
-// Whether the types of two trees (tree.ts) can merge them without losing a write. They cannot in two cases:
+// Whether the types of two trees (tree.ts) can merge them without losing a write. They cannot in
+// two cases:
 //
-//   - Both sides have changed the undeclared fields, which are one value, other than by ticks with equal results.
-//   - Their upgrades have had different effects. An upgrade's data is no operation, so nothing says how to combine it.
+//   - Both sides have changed the undeclared fields, which are one value, other than by ticks with
+//     equal results.
+//   - Their upgrades have had different effects. An upgrade's data is no operation, so nothing says
+//     how to combine it.
 //
 // The write of an upgrade is named after its effect, so equal effects have equal actors.
 import { sha256 } from '../key.ts'
@@ -71,7 +74,8 @@ export function snapshotOf({ marks, spans, entries }: TreeNode, path: EntryKey[]
 }
 
 /**
- * The actor of an upgrade's write. It depends on the values that were written, and on the writes that those have replaced or been added to.
+ * The actor of an upgrade's write. It depends on the values that were written, and on the writes
+ * that those have replaced or been added to.
  * @param origin tells versions apart that had no tree
  */
 export function actorOfUpgrade(before: Snapshot, after: Snapshot, origin = ''): string {

@@ -1,5 +1,6 @@
-// Cuts the entries that a handler has not touched out of a state and its bookkeeping, without decoding them. Recording a write (changes.ts) then takes time
-// for the changed entries only, and the bookkeeping of the others is copied back as it is:
+// Cuts the entries that a handler has not touched out of a state and its bookkeeping, without
+// decoding them. Recording a write (changes.ts) then takes time for the changed entries only, and
+// the bookkeeping of the others is copied back as it is:
 //
 //   before, after, bookkeeping ──excerpt──► the touched entries ──record──► their new bookkeeping ──restore──► that of the whole state
 //
@@ -19,7 +20,9 @@ import {
   UNDECLARED
 } from './declaration.ts'
 
-/** A part of the plain state before and after a handler, in CBOR, and its node (codec.ts) before. */
+/**
+ * A part of the plain state before and after a handler, in CBOR, and its node (codec.ts) before.
+ */
 export interface Parts {
   readonly before: Uint8Array
   readonly after: Uint8Array
@@ -60,7 +63,10 @@ export function excerptOf(
   )
 }
 
-/** Keeps all fields, and cuts into each. Their nodes are in the order in which JavaScript lists properties. */
+/**
+ * Keeps all fields, and cuts into each. Their nodes are in the order in which JavaScript lists
+ * properties.
+ */
 function ofRecord(
   declaration: Declaration,
   before: Entries,
@@ -102,7 +108,10 @@ function ofRecord(
   }
 }
 
-/** Leaves out the entries that are unchanged. A Map and a Set keep their order, so one pass finds them, and what it misses only takes longer. */
+/**
+ * Leaves out the entries that are unchanged. A Map and a Set keep their order, so one pass finds
+ * them, and what it misses only takes longer.
+ */
 function ofCollection(
   declaration: Declaration,
   before: Entries,
@@ -164,7 +173,10 @@ function ofCollection(
   }
 }
 
-/** What follows in the new node: the frames of entries that were left out, or the next frame of the excerpt, with its own excerpt if it has one. */
+/**
+ * What follows in the new node: the frames of entries that were left out, or the next frame of the
+ * excerpt, with its own excerpt if it has one.
+ */
 type Place = Uint8Array | Excerpt | undefined
 
 function restored(node: Uint8Array, places: readonly Place[], count: number): Uint8Array {

@@ -72,7 +72,10 @@ export function renamedState(
   return encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
 }
 
-/** The data may not fit `after` yet. For example, earlier code may have kept a map as a plain object. */
+/**
+ * The data may not fit `after` yet. For example, earlier code may have kept a map as a plain
+ * object.
+ */
 function renamedPart(
   part: Part,
   before: Declaration,
@@ -104,7 +107,9 @@ function clash(one: EntryKey, other: EntryKey, name: EntryKey): ModelError {
   )
 }
 
-/** The tree with its renamed fields under their new names, and without those whose type has changed. */
+/**
+ * The tree with its renamed fields under their new names, and without those whose type has changed.
+ */
 export function retyped(
   { declaration: before, writers, root }: Tree,
   after: RecordDeclaration

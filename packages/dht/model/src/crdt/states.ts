@@ -1,5 +1,6 @@
-// The operations on the states of an object whose fields merge by themselves. Each takes and returns encoded states. A "plain" state is one without its
-// bookkeeping (stored.ts), as handlers see it.
+// The operations on the states of an object whose fields merge by themselves. Each takes and
+// returns encoded states. A "plain" state is one without its bookkeeping (stored.ts), as handlers
+// see it.
 import { ModelError, unlessInvalid } from '../errors.ts'
 import { sha256 } from '../key.ts'
 import type { Millis } from '../time.ts'
@@ -63,7 +64,10 @@ function storedTree(state: EncodedValue): OpenTree | undefined {
   return head && unlessMalformed(() => head.read(head.node, decode(head.declaration, plain)))
 }
 
-/** The tree of a stored state. If that has none with this declaration, its data is adopted. @throws ModelError VALUE_INVALID */
+/**
+ * The tree of a stored state. If that has none with this declaration, its data is adopted.
+ * @throws ModelError VALUE_INVALID
+ */
 function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
   const stored = storedTree(version.state)
   if (stored !== undefined && areEqualParts(stored.declaration, declaration)) return stored
@@ -71,7 +75,10 @@ function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
   return upgradedTree(undefined, declaration, data, version)
 }
 
-/** The tree that has the state as given data, and continues the writes of the fields that keep their types. */
+/**
+ * The tree that has the state as given data, and continues the writes of the fields that keep their
+ * types.
+ */
 function upgradedTree(
   former: Tree | undefined,
   declaration: RecordDeclaration,
@@ -91,7 +98,10 @@ function upgradedTree(
   return tree
 }
 
-/** A write that no client has asked for. Several nodes may make the same one, which must count once. So it is not named after a dot. */
+/**
+ * A write that no client has asked for. Several nodes may make the same one, which must count once.
+ * So it is not named after a dot.
+ */
 function derivedWrite({ writers }: Tree, actor: string, from: Dated): Write {
   return soleWrite(actor, Math.max(Math.floor(from.writtenAt), writers.latest + 1))
 }
@@ -101,14 +111,18 @@ function nextWrite({ open, writers }: OpenTree, now: Millis): Write {
 }
 
 function conformed(declaration: RecordDeclaration, state: Value): Value {
-  // Earlier code may have kept the bookkeeping as an ordinary property, if a release without these types has deployed it.
+  // Earlier code may have kept the bookkeeping as an ordinary property, if a release without these
+  // types has deployed it.
   const { [BOOKKEEPING_FIELD]: _, ...data } = isPlainObject(state) ? state : {}
   const result = converted(declaration, isPlainObject(state) ? (data as Value) : state) as Value
   checkParts(declaration, result)
   return result
 }
 
-/** A new or an upgraded plain state, with its parts in the forms of their types. @throws ModelError VALUE_INVALID */
+/**
+ * A new or an upgraded plain state, with its parts in the forms of their types.
+ * @throws ModelError VALUE_INVALID
+ */
 export function conformedState(declaration: RecordDeclaration, plain: EncodedValue): EncodedValue {
   return encode(conformed(declaration, decode(declaration, plain)))
 }
@@ -125,7 +139,8 @@ function checked(declaration: RecordDeclaration, plain: EncodedValue): Value {
 
 /**
  * The first state of an object.
- * @param given the properties that the client has set. They are initial values, so two clients that create the object with the same count do not double it
+ * @param given the properties that the client has set. They are initial values, so two clients that
+ *   create the object with the same count do not double it
  * @throws ModelError VALUE_INVALID
  */
 export function createdState(
@@ -145,7 +160,8 @@ export function createdState(
 }
 
 /**
- * The state after a handler has made `plain` of it. It is the same array if there is nothing to record, and `plain` if the state has no declaration.
+ * The state after a handler has made `plain` of it. It is the same array if there is nothing to
+ * record, and `plain` if the state has no declaration.
  * @throws ModelError VALUE_INVALID
  */
 export function writtenState(
@@ -192,8 +208,10 @@ export function adjustedState(merged: Dated, plain: EncodedValue): EncodedValue 
 }
 
 /**
- * The state after an upgrade has made `plain` of it. The fields that keep their types keep their writes.
- * @param isDeclared whether the former code had such fields. Otherwise anybody may have written what looks like bookkeeping
+ * The state after an upgrade has made `plain` of it. The fields that keep their types keep their
+ * writes.
+ * @param isDeclared whether the former code had such fields. Otherwise anybody may have written
+ *   what looks like bookkeeping
  * @throws ModelError VALUE_INVALID
  */
 export function upgradedState(
@@ -213,7 +231,10 @@ export function upgradedState(
   return withBookkeeping(plain, encodeTree(tree, state))
 }
 
-/** The state with the writes of all versions. It is exact if none of them has been lost. @throws ModelError VALUE_INVALID */
+/**
+ * The state with the writes of all versions. It is exact if none of them has been lost.
+ * @throws ModelError VALUE_INVALID
+ */
 export function mergedState(
   declaration: RecordDeclaration,
   versions: readonly Dated[]
@@ -229,7 +250,10 @@ export function mergedState(
   return { state: withBookkeeping(encode(state), encodeTree(tree, state)), isExact }
 }
 
-/** An exported state as a new write, which has seen its own writes and those of the states that it replaces. */
+/**
+ * An exported state as a new write, which has seen its own writes and those of the states that it
+ * replaces.
+ */
 export function restoredState(
   exported: EncodedValue,
   replaced: readonly EncodedValue[],

@@ -1,10 +1,12 @@
-// How a version stores the tree of its state (tree.ts): as bytes in one more property of that state, its bookkeeping. So replication, the rules of
-// ../record/reconcile.ts, backups and exports need not know of it, and two states that different writes have made never count as equal.
+// How a version stores the tree of its state (tree.ts): as bytes in one more property of that
+// state, its bookkeeping. So replication, the rules of ../record/reconcile.ts, backups and exports
+// need not know of it, and two states that different writes have made never count as equal.
 //
 //   bookkeeping   MAGIC · seal · actor (8 bytes) · first (6 bytes) · the tree (codec.ts)
 //
-// A handler's changes are recorded before their version has a dot. So they are stored as "the last write", and `seal` fills in the header once the dot is
-// known. Whoever reads the tree next adds that write to its line.
+// A handler's changes are recorded before their version has a dot. So they are stored as "the last
+// write", and `seal` fills in the header once the dot is known. Whoever reads the tree next adds
+// that write to its line.
 import { unlessInvalid } from '../errors.ts'
 import { PLAIN_VALUE_BYTES } from '../limits.ts'
 import type { Actor } from '../record/version.ts'

@@ -1,14 +1,19 @@
-// A state as a tree of the writes that have made it, and the merge of two such trees. The tree has a node for each field, entry and element.
+// A state as a tree of the writes that have made it, and the merge of two such trees. The tree has
+// a node for each field, entry and element.
 //
-// One rule serves all types (Bieniusa et al., "An optimized conflict-free replicated set", 2012). A write replaces the marks that a node has with its own,
-// and a removal leaves none. In a merge, a mark stays if both sides have it, or if the other side has not seen its write. So nothing needs a tombstone,
-// except for the increments of a counter (counter.ts). The types differ only in how they read the marks that are left:
+// One rule serves all types (Bieniusa et al., "An optimized conflict-free replicated set", 2012). A
+// write replaces the marks that a node has with its own, and a removal leaves none. In a merge, a
+// mark stays if both sides have it, or if the other side has not seen its write. So nothing needs a
+// tombstone, except for the increments of a counter (counter.ts). The types differ only in how they
+// read the marks that are left:
 //
 //   set, map           the entries that have marks or increments
-//   record             its declared fields, which have their initial values unless they have marks, and the other properties that have marks
+//   record             its declared fields, which have their initial values unless they have marks,
+//                      and the other properties that have marks
 //   latest             the value of the mark with the highest rank
 //   max, min           the highest or the lowest value
-//   counter            the increments, added to the value of its latest mark, or else to the initial value
+//   counter            the increments, added to the value of its latest mark, or else to the
+//                      initial value
 import type { Millis } from '../time.ts'
 import { encodeValue, timeOfDate, type Value } from '../values/value.ts'
 import { hasIncrements, mergeSpans, type Spans, sumOf } from './counter.ts'
@@ -25,7 +30,10 @@ import {
 import { type Line, type Write, Writers } from './writers.ts'
 
 export interface Mark extends Write {
-  /** When the value was assigned. It is 0 for initial values and for adopted data, so that they never beat an assignment. */
+  /**
+   * When the value was assigned. It is 0 for initial values and for adopted data, so that they
+   * never beat an assignment.
+   */
   readonly rank: Millis
   /** Undefined in the mark of a container, and for a field that was deleted. */
   readonly value: Part
@@ -69,7 +77,10 @@ export function baseOf({ marks: [mark] }: TreeNode, initial: number): number {
   return typeof mark?.value === 'number' ? mark.value : initial
 }
 
-/** A merge cannot refuse a sum that is too large. It stops at the limit, because a value that does not fit its type would fail every later write. */
+/**
+ * A merge cannot refuse a sum that is too large. It stops at the limit, because a value that does
+ * not fit its type would fail every later write.
+ */
 export function countOf(node: TreeNode, initial: number): number {
   const sum = baseOf(node, initial) + sumOf(node.spans)
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(sum, Number.MAX_SAFE_INTEGER))
@@ -105,7 +116,10 @@ function compareBytes(a: Part, b: Part): number {
   return a === b ? 0 : Buffer.compare(bytesOfPart(a), bytesOfPart(b))
 }
 
-/** Orders the marks of a node, with the winner first. Every node has to choose the same one, so the values break ties. */
+/**
+ * Orders the marks of a node, with the winner first. Every node has to choose the same one, so the
+ * values break ties.
+ */
 function byPrecedence({ type }: Declaration): (a: Mark, b: Mark) => number {
   const sign = type === 'max' ? 1 : -1
   const scoreOf = ({ value }: Mark): number =>
@@ -113,7 +127,8 @@ function byPrecedence({ type }: Declaration): (a: Mark, b: Mark) => number {
   const first = type === 'max' || type === 'min' ? scoreOf : ({ rank }: Mark) => rank
   return (a, b) =>
     first(b) - first(a) ||
-    // Adopted data is as recent as the version that it was in. The stamp of any other mark may be that of a repetition (changes.ts).
+    // Adopted data is as recent as the version that it was in. The stamp of any other mark may be
+    // that of a repetition (changes.ts).
     (a.rank === 0 && b.rank === 0 ? b.at - a.at : 0) ||
     compareBytes(b.value, a.value) ||
     b.at - a.at ||
@@ -160,7 +175,8 @@ class Merge {
       marks.findIndex((mark) => mark.at === at && this.#place(mark.line) === this.#place(line))
     const ofA = a.filter((mark) => indexIn(b, mark) >= 0 || !this.#seenByB(mark))
     const ofB = b.filter((mark) => indexIn(a, mark) >= 0 || !this.#seenByA(mark))
-    // The upgrades of the two sides may have given one mark different values, so its copies are ordered before one is dropped.
+    // The upgrades of the two sides may have given one mark different values, so its copies are
+    // ordered before one is dropped.
     const all = [...ofA, ...ofB].sort(byPrecedence(declaration))
     return all
       .filter((mark, index) => indexIn(all, mark) === index)

@@ -2,9 +2,15 @@ import { type Actor, databaseOf } from '../record/version.ts'
 import type { Millis } from '../time.ts'
 
 export interface Line {
-  /** For the archive of a period, only the digits of its database. Empty for the archive of everybody. */
+  /**
+   * For the archive of a period, only the digits of its database. Empty for the archive of
+   * everybody.
+   */
   readonly actor: Actor
-  /** The counter of a dot. The line's writes have seen all dots of their actor from there on. 0 for an archive. */
+  /**
+   * The counter of a dot. The line's writes have seen all dots of their actor from there on. 0 for
+   * an archive.
+   */
   readonly first: number
   /** The first stamp of its period. */
   readonly since: Millis
@@ -20,10 +26,16 @@ export interface Write {
 
 const DAY_MS = 86_400_000
 
-/** A node that was restored from an old copy of its disk may start this often, less one, before it meets the writes that the copy lacks. */
+/**
+ * A node that was restored from an old copy of its disk may start this often, less one, before it
+ * meets the writes that the copy lacks.
+ */
 const RECENT_LINES = 4
 const RESTING_MS = 7 * DAY_MS
-/** How long a partition may last. A period may be continued until it has rested, so it is kept that much longer. */
+/**
+ * How long a partition may last. A period may be continued until it has rested, so it is kept that
+ * much longer.
+ */
 export const PARTITION_MS = 30 * DAY_MS
 const GRACE_MS = RESTING_MS + PARTITION_MS
 /** So many periods are kept however old they are, and so many at most. */
@@ -115,7 +127,8 @@ export class Writers {
   }
 
   /**
-   * Learns the state's last write, whose dot is known now, and returns its line. Older lines may go into archives.
+   * Learns the state's last write, whose dot is known now, and returns its line. Older lines may go
+   * into archives.
    *
    * @param first the write has seen all dots of its actor from this counter on
    * @param isAlone the record had no other version, whose writes an archive could cover
@@ -140,7 +153,8 @@ export class Writers {
     const latestFirst = period.filter((line) => !isArchive(line)).sort((a, b) => b.to - a.to)
     if (latestFirst.length <= RECENT_LINES) return
     const { since } = latestFirst[0] as Line
-    // The archive also covers a write that a crash has cut short. That reached only some replicas, and no client was told that it succeeded.
+    // The archive also covers a write that a crash has cut short. That reached only some replicas,
+    // and no client was told that it succeeded.
     const to = Math.min(...latestFirst.slice(0, RECENT_LINES).map(({ from }) => from)) - 1
     if (to >= since) this.#learn({ actor: database, first: 0, since, from: since, to })
   }
@@ -166,7 +180,9 @@ export class Writers {
     }
   }
 
-  /** The line here that has the writes of `line`, which belongs to a state that this one includes. */
+  /**
+   * The line here that has the writes of `line`, which belongs to a state that this one includes.
+   */
   place(line: Line): Line {
     return (
       this.#find(line) ??

@@ -1,8 +1,10 @@
-// The old form of an object's code (../record/code.ts), as releases up to 0.3.0 store it, and as exports have it. That form has no place for `removed` and
-// `isDeployed`, so they are written as extra entries (marks) in the list of handler names:
+// The old form of an object's code (../record/code.ts), as releases up to 0.3.0 store it, and as
+// exports have it. That form has no place for `removed` and `isDeployed`, so they are written as
+// extra entries (marks) in the list of handler names:
 //
-//   (had)TEXT    a piece of the removed fields. Joined, the pieces are an optional Bloom filter (removed-filter.ts) and then the names.
-//                Each name is URI-encoded, and follows `+` if the field had a value, or else `=`
+//   (had)TEXT    a piece of the removed fields. Joined, the pieces are an optional Bloom filter
+//                (removed-filter.ts) and then the names. Each name is URI-encoded, and follows `+`
+//                if the field had a value, or else `=`
 //   (deployed)   `isDeployed`
 import { sha256 } from '../key.ts'
 import { HANDLER_CHARACTERS, HANDLERS } from '../limits.ts'
@@ -26,7 +28,10 @@ export function fromLegacyCode(code: Code): Code {
   }
 }
 
-/** The names of the handlers and the marks, within the limit of 0.3.0. Beyond about 1,200 characters, names move into the filter. */
+/**
+ * The names of the handlers and the marks, within the limit of 0.3.0. Beyond about 1,200
+ * characters, names move into the filter.
+ */
 export function toLegacyHandlers(code: Code): readonly string[] {
   const { handlers, removed } = code
   // One name is always left for DEPLOYED.
@@ -39,7 +44,9 @@ export function exportedHandlers(code: Code): readonly string[] {
   return withMarks(code, code.removed ? textOf(code.removed) : '')
 }
 
-/** The id under which a Raft group stores the code. It covers the old form, because stored ids do. */
+/**
+ * The id under which a Raft group stores the code. It covers the old form, because stored ids do.
+ */
 export function idOfCode(code: Code): string {
   const { isDeployed: _, removed: __, ...rest } = code
   const laterFields = CODE_FIELDS.toHex(rest) ?? ''
@@ -84,13 +91,15 @@ function decoded(name: string): string {
 }
 
 /**
- * The text of the removed fields, in at most `room` characters. Names move into the Bloom filter until the rest fits. Fields that had a value move first,
- * because declaring such a field again fails in any case if the value is gone.
+ * The text of the removed fields, in at most `room` characters. Names move into the Bloom filter
+ * until the rest fits. Fields that had a value move first, because declaring such a field again
+ * fails in any case if the value is gone.
  */
 function fitted(removed: RemovedFields, room: number): string {
   const whole = textOf(removed)
   if (whole.length <= room) return whole
-  // A name that no field has keeps different lists from having the same text, and so the same `idOfCode`.
+  // A name that no field has keeps different lists from having the same text, and so the same
+  // `idOfCode`.
   const digest = { name: `\0${sha256(whole).slice(0, 12)}`, hadValue: false }
   const kept = new Set([...removed.fields, digest])
   const moved: string[] = []

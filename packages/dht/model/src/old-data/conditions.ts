@@ -1,6 +1,6 @@
-// Conditional requests as releases up to 0.3.0 sent them: as the value of a put, with a pin that no object's
-// code has. The hashes in stored receipts cover this form, and 0.9.0 still sends it to a peer whose level it
-// does not know yet. The value is:
+// Conditional requests as releases up to 0.3.0 sent them: as the value of a put, with a pin that no
+// object's code has. The hashes in stored receipts cover this form, and 0.9.0 still sends it to a
+// peer whose level it does not know yet. The value is:
 //
 //   operation (1 byte) · conditions · the parts of this operation, or the record to restore
 import type { ClientRequest, DeleteRequest, PutRequest } from '../request.ts'
@@ -22,7 +22,10 @@ import { toLegacyRecord } from './record.ts'
 /** "if" in ASCII, repeated. */
 const CONDITIONAL_PIN = '6966'.repeat(16)
 
-/** `restore` is a put with versions from an export, the next three are of `put.over`, and `keep` is a `set` that keeps the lifetime. */
+/**
+ * `restore` is a put with versions from an export, the next three are of `put.over`, and `keep` is
+ * a `set` that keeps the lifetime.
+ */
 const OPERATIONS = [
   'get',
   'put',

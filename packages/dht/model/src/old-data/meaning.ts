@@ -1,13 +1,18 @@
-// Says what a bundle means where that depends on the release that compiled it. Deployed code keeps that meaning until it is compiled again.
+// Says what a bundle means where that depends on the release that compiled it. Deployed code keeps
+// that meaning until it is compiled again.
 //
-// A bundle does not name its release. A version in it would give every class a new hash at each upgrade, and so run every `onUpgrade` again. So each fact
-// is read from a text that the compiler has written since that release, and has to keep writing (measuring/testing/test/released).
-// What a bundle declares is in ../bundle.ts and ../rules.ts.
+// A bundle does not name its release. A version in it would give every class a new hash at each
+// upgrade, and so run every `onUpgrade` again. So each fact is read from a text that the compiler
+// has written since that release, and has to keep writing (measuring/testing/test/released). What a
+// bundle declares is in ../bundle.ts and ../rules.ts.
 import { classNameOf, isWorkflow, requestedGroups } from '../bundle.ts'
 
 /** Each fact is computed when it is read, because it may take a search through megabytes. */
 export interface Meaning {
-  /** Since 0.3.0: a class answers a dry run of its constructor, and upgrades its state by the node's plan. */
+  /**
+   * Since 0.3.0: a class answers a dry run of its constructor, and upgrades its state by the node's
+   * plan.
+   */
   readonly hasTrials: boolean
   /** Since 0.3.0: `undefined` is an argument of its own. */
   readonly hasUndefinedArguments: boolean
@@ -15,11 +20,16 @@ export interface Meaning {
   readonly marksMigrationsInTrial: boolean
   /** Since 0.5.0: a room runs `onJoin` again when something that it has read changes. */
   readonly rechecksConnections: boolean
-  /** Since 0.5.0: a query leaves out the instances whose upgrade fails, instead of failing itself. */
+  /**
+   * Since 0.5.0: a query leaves out the instances whose upgrade fails, instead of failing itself.
+   */
   readonly omitsFailedUpgrades: boolean
   /** Since 0.6.0: events and signals follow the DOM standard. False for code that has neither. */
   readonly followsDom: boolean
-  /** Since 0.6.0: the stacks of disposers follow the standard, and classes have them too. False for code that disposes of nothing. */
+  /**
+   * Since 0.6.0: the stacks of disposers follow the standard, and classes have them too. False for
+   * code that disposes of nothing.
+   */
   readonly hasStandardDisposal: boolean
 }
 

@@ -1,4 +1,5 @@
-// A record as releases up to 0.3.0 store it. The hash of a request to restore a record covers this form.
+// A record as releases up to 0.3.0 store it. The hash of a request to restore a record covers this
+// form.
 import { defined } from '../defined.ts'
 import type { Code } from '../record/code.ts'
 import type { ObjectRecord, Sibling } from '../record/record.ts'
@@ -6,7 +7,9 @@ import type { Timer } from '../record/timer.ts'
 import { toLegacyHandlers } from './code.ts'
 import { toLegacyTimers } from './timers.ts'
 
-/** The record without tagged fields. Those with an old form are converted, and the others dropped. */
+/**
+ * The record without tagged fields. Those with an old form are converted, and the others dropped.
+ */
 export function toLegacyRecord(record: ObjectRecord): ObjectRecord {
   return { ...record, siblings: record.siblings.map(untaggedSibling) }
 }

@@ -1,7 +1,9 @@
-// Messages and webhooks as releases up to 0.3.0 store them (packages/ordered/order/src/outbox/format.ts):
+// Messages and webhooks as releases up to 0.3.0 store them
+// (packages/ordered/order/src/outbox/format.ts):
 //
 //   the sender was told of a failure   the id of the send ends with `+`
-//   a webhook's body is missing        its answer has an error, although its status is a success. Exports have this form, too
+//   a webhook's body is missing        its answer has an error, although its status is a success.
+//                                      Exports have this form, too
 import { type MissingBody, SEND_BYTES, type SendError } from '../mail.ts'
 
 const TOLD = '+'

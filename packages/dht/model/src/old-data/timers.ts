@@ -1,24 +1,32 @@
-// Timers as releases up to 0.3.0 store them. Their entries have no room for the retry of a repeating timer, or for the mark of the default
-// timer (packages/dht/model/wire.md, "Old forms"):
+// Timers as releases up to 0.3.0 store them. Their entries have no room for the retry of a
+// repeating timer, or for the mark of the default timer (packages/dht/model/wire.md, "Old forms"):
 //
 //   the default timer   has an interval and `failures: 1`
-//   a retry             is a second entry: a timer that runs once, thousands of years after the retry is due
-//   a packed retry      is a part of the timer's own due time, if the object has too many timers for a second entry. Ten bits are left for
-//                       the time of the retry, so it is moved back to one of RUNGS
+//   a retry             is a second entry: a timer that runs once, thousands of years after the
+//                       retry is due
+//   a packed retry      is a part of the timer's own due time, if the object has too many timers
+//                       for a second entry. Ten bits are left for the time of the retry, so it is
+//                       moved back to one of RUNGS
 import { sha256 } from '../key.ts'
 import { TIMERS } from '../limits.ts'
 import type { Timer } from '../record/timer.ts'
 import type { Millis } from '../time.ts'
 
-/** Added to the due time of a retry's entry, so that a release which knows no retries never runs it. */
+/**
+ * Added to the due time of a retry's entry, so that a release which knows no retries never runs it.
+ */
 const NEVER = 2 ** 46
 
-/** Packed due times, for ticks until the year 2096. They end below the latest Date, which a program may use for "never". */
+/**
+ * Packed due times, for ticks until the year 2096. They end below the latest Date, which a program
+ * may use for "never".
+ */
 const PACKED = { from: 2 ** 52, rungs: 1_024, latest: 4e12 }
 
 /**
- * The times at which a packed retry can be due, in ms after the failed tick. The gap doubles from 5 s to five minutes. After three days it grows by 10 % each
- * time, so that the list reaches centuries ahead.
+ * The times at which a packed retry can be due, in ms after the failed tick. The gap doubles from
+ * 5 s to five minutes. After three days it grows by 10 % each time, so that the list reaches
+ * centuries ahead.
  */
 const RUNGS: Millis[] = [0]
 for (let pause = 5_000; RUNGS.length < PACKED.rungs;) {
@@ -27,7 +35,10 @@ for (let pause = 5_000; RUNGS.length < PACKED.rungs;) {
   pause = last < 3 * 86_400_000 ? Math.min(2 * pause, 300_000) : Math.round(1.1 * pause)
 }
 
-/** The entries that stand for the timers. In a packed retry, the number of the rung replaces the failures. */
+/**
+ * The entries that stand for the timers. In a packed retry, the number of the rung replaces the
+ * failures.
+ */
 export function toLegacyTimers(timers: readonly Timer[]): readonly Timer[] {
   const retries: Timer[] = []
   const entries = timers.map((timer): Timer => {
@@ -46,7 +57,10 @@ export function toLegacyTimers(timers: readonly Timer[]): readonly Timer[] {
   return [...retries, ...entries]
 }
 
-/** The timers that the entries stand for. A retry is dropped if a release before 0.3.0 has moved or cleared its timer since. */
+/**
+ * The timers that the entries stand for. A retry is dropped if a release before 0.3.0 has moved or
+ * cleared its timer since.
+ */
 export function fromLegacyTimers(entries: readonly Timer[]): readonly Timer[] {
   if (entries.every((entry) => entry.due < NEVER && !isDefault(entry))) return entries
   return entries.flatMap((entry) => {

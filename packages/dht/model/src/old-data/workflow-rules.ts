@@ -1,6 +1,9 @@
 // Tells workflows with the rules of 0.4, which only stored code has, from those that replace them.
 
-/** Whether a workflow's bundle has the marks that the 0.4 rules need (sandbox/src/guest/old-data/marked). */
+/**
+ * Whether a workflow's bundle has the marks that the 0.4 rules need
+ * (sandbox/src/guest/old-data/marked).
+ */
 export function hasWorkflowMarks(code: string): boolean {
   return /^.*\n\/\/ halley workflow\nvar comet=[^;]*;var __halley=/.test(code)
 }

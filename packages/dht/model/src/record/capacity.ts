@@ -1,5 +1,6 @@
-// Checks that a record (all concurrent versions of an object, see record.ts) is within the size limits. A larger record could be written,
-// but not be read again, so this is checked before one is stored.
+// Checks that a record (all concurrent versions of an object, see record.ts) is within the size
+// limits. A larger record could be written, but not be read again, so this is checked before one is
+// stored.
 import {
   LARGE_RECORD_BYTES,
   RECORD_BYTES,
@@ -12,8 +13,8 @@ import { CONTENT_FIELDS, type Content, hasLargeValue, merge, type ObjectRecord }
 import { SHARED_CODE_CHARACTERS } from './sources.ts'
 
 /**
- * Both records merged; or only `a`, if the result would be too large. Nothing is lost then: other replicas still have `b`, and it can be
- * merged after a write has superseded some versions of `a`.
+ * Both records merged; or only `a`, if the result would be too large. Nothing is lost then: other
+ * replicas still have `b`, and it can be merged after a write has superseded some versions of `a`.
  */
 export function mergeToFit(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   const both = merge(a, b)
@@ -55,7 +56,8 @@ export function sentBytes(content: Content): number {
 
 /** Why the record is too large, as a sentence; undefined if it is not. */
 export function recordOverflow({ context, siblings }: ObjectRecord): string | undefined {
-  // The vector has one entry per actor: the name under which a node's database writes. The message says "databases", which users know.
+  // The vector has one entry per actor: the name under which a node's database writes. The message
+  // says "databases", which users know.
   const entries = Object.keys(context).length
   if (entries > VECTOR_ENTRIES)
     return `${entries} databases have written this object; at most ${VECTOR_ENTRIES} are allowed`
@@ -79,12 +81,16 @@ const RECORD_OVERHEAD = 64
 /** Bytes for the length of a handler's name. */
 const NAME_OVERHEAD = 3
 
-/** Bytes for the times and flags of a timer. They take less than this, also in the old form of two entries. */
+/**
+ * Bytes for the times and flags of a timer. They take less than this, also in the old form of two
+ * entries.
+ */
 const TIMER_OVERHEAD = 80
 
 /**
- * Bytes for a sibling's metadata (about 60 bytes: dot, times, quorum, `born` and lengths), for the object's entry in the index of keys
- * (../stored/index-entry.ts), and for the database's own overhead.
+ * Bytes for a sibling's metadata (about 60 bytes: dot, times, quorum, `born` and lengths), for the
+ * object's entry in the index of keys (../stored/index-entry.ts), and for the database's own
+ * overhead.
  */
 const SIBLING_OVERHEAD = 256
 

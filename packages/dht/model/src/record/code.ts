@@ -13,9 +13,15 @@ import { type Extensible, TaggedFields } from '../wire/fields.ts'
 /** The handlers of an object, as its author wrote them. */
 export interface Code extends Extensible {
   readonly source: string
-  /** The SHA-256 of the source's UTF-8 bytes, in hex. With it, a client can require exactly this code (`pin`). */
+  /**
+   * The SHA-256 of the source's UTF-8 bytes, in hex. With it, a client can require exactly this
+   * code (`pin`).
+   */
   readonly hash: string
-  /** The names of the handlers that the source defines. With them, no sandbox is needed to find out that an event has no handler. */
+  /**
+   * The names of the handlers that the source defines. With them, no sandbox is needed to find out
+   * that an event has no handler.
+   */
   readonly handlers: readonly string[]
   /** The signature of an operator who vouches for the code. */
   readonly signature?: string
@@ -23,9 +29,15 @@ export interface Code extends Extensible {
   readonly isOmitted?: true
   /** An operator has deployed the code in a private cluster (dht/objects/src/budgets/trust.ts). */
   readonly isDeployed?: true
-  /** For the code of a class: the fields that only the object's earlier code had (dht/objects/src/events/upgrade-plan.ts). */
+  /**
+   * For the code of a class: the fields that only the object's earlier code had
+   * (dht/objects/src/events/upgrade-plan.ts).
+   */
   readonly removed?: RemovedFields
-  /** The user who has deployed the code, if that has an onUpgrade. Concurrent versions are upgraded in the name of this user. */
+  /**
+   * The user who has deployed the code, if that has an onUpgrade. Concurrent versions are upgraded
+   * in the name of this user.
+   */
   readonly deployer?: string
   /** The claims of that user's login, unless they take more than DEPLOYER_CLAIMS_BYTES. */
   readonly deployerClaims?: Uint8Array
@@ -37,7 +49,10 @@ export const DEPLOYER_CLAIMS_BYTES = 2_048
 export interface RemovedFields {
   /** The oldest first. */
   readonly fields: readonly RemovedField[]
-  /** Further names, which stored code may have only in a Bloom filter (../old-data/removed-filter.ts). */
+  /**
+   * Further names, which stored code may have only in a Bloom filter
+   * (../old-data/removed-filter.ts).
+   */
   readonly filter?: string | undefined
 }
 

@@ -1,5 +1,6 @@
-// A set of dots (version.ts), stored as ranges of counters. A version vector cannot name a write without all earlier ones of its actor, although
-// those may have gone to a sibling. This set is exact, and without siblings it is as short as a vector.
+// A set of dots (version.ts), stored as ranges of counters. A version vector cannot name a write
+// without all earlier ones of its actor, although those may have gone to a sibling. This set is
+// exact, and without siblings it is as short as a vector.
 import { hex, list, struct, whole } from '../wire/codecs.ts'
 import type { Actor, Dot } from './version.ts'
 
@@ -12,7 +13,10 @@ interface DotRange {
 
 export type DotSet = readonly DotRange[]
 
-/** The most ranges in a set. An object gains one with each new coordinator, and with each restart of one. */
+/**
+ * The most ranges in a set. An object gains one with each new coordinator, and with each restart of
+ * one.
+ */
 const RANGES = 24
 
 export const DOT = struct({ actor: hex(16), counter: whole(1) })
@@ -39,7 +43,10 @@ export function isSubset(part: DotSet, set: DotSet): boolean {
   )
 }
 
-/** The union of the sets. If it has too many ranges, those that come last in their sets are left out. */
+/**
+ * The union of the sets. If it has too many ranges, those that come last in their sets are left
+ * out.
+ */
 export function unionOf(sets: readonly DotSet[]): DotSet {
   const union: DotRange[] = []
   const longest = Math.max(...sets.map(({ length }) => length))

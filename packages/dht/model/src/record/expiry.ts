@@ -1,7 +1,9 @@
-// Shrinks expired versions to tombstones, so that they free their room long before they may be purged.
+// Shrinks expired versions to tombstones, so that they free their room long before they may be
+// purged.
 //
-// The tombstone keeps the version's dot and lineage. So the record still supersedes the same writes and has
-// the same digest (digests.ts), and a replica that has shrunk its copy is in sync with one that has not.
+// The tombstone keeps the version's dot and lineage. So the record still supersedes the same writes
+// and has the same digest (digests.ts), and a replica that has shrunk its copy is in sync with one
+// that has not.
 import { defined } from '../defined.ts'
 import type { Millis } from '../time.ts'
 import { creationTimeOf, isFirstVersion } from './history.ts'
@@ -11,8 +13,8 @@ import { endOfLife, reconciledSiblings } from './siblings.ts'
 const NO_STATE = new Uint8Array(0)
 
 /**
- * From when on the record does not need a version's content. A version with code may give its code or its state to a sibling (reconcile.ts), so it
- * is needed until all have ended.
+ * From when on the record does not need a version's content. A version with code may give its code
+ * or its state to a sibling (reconcile.ts), so it is needed until all have ended.
  */
 function unneededFrom(
   record: ObjectRecord,
@@ -32,7 +34,10 @@ export function firstExpiry(record: ObjectRecord): Millis | undefined {
   return first
 }
 
-/** The record with a tombstone in place of each version that it does not need at `time`. It may be purged when the whole record could have been. */
+/**
+ * The record with a tombstone in place of each version that it does not need at `time`. It may be
+ * purged when the whole record could have been.
+ */
 export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord {
   const reconciled = reconciledSiblings(record)
   const siblings = record.siblings.map((version, at): Sibling => {
@@ -65,10 +70,13 @@ export function isDeletion({ kind, writtenAt, expiresAt }: Sibling): boolean {
 }
 
 /**
- * Whether a concurrent write that the record has yet to meet could need a version that has expired by `time`. A renewal of the lifetime brings back
- * the changes that it has not seen, and an owner's deploy upgrades even an earlier object. The first version has no such changes: every renewal continues it.
+ * Whether a concurrent write that the record has yet to meet could need a version that has expired
+ * by `time`. A renewal of the lifetime brings back the changes that it has not seen, and an owner's
+ * deploy upgrades even an earlier object. The first version has no such changes: every renewal
+ * continues it.
  *
- * @returns since when a node may have had a copy from which to make such a write, or undefined if none could need the versions
+ * @returns since when a node may have had a copy from which to make such a write, or undefined if
+ *   none could need the versions
  */
 export function revivableSince(record: ObjectRecord, time: Millis): Millis | undefined {
   const times = record.siblings.flatMap((version) => {

@@ -1,14 +1,16 @@
-// The history of a version with code: which write last changed each of its parts, and which writes the version knows. With it, reconcile.ts can tell a
-// part that one side has changed from a part that it has only copied.
+// The history of a version with code: which write last changed each of its parts, and which writes
+// the version knows. With it, reconcile.ts can tell a part that one side has changed from a part
+// that it has only copied.
 //
 //   a1 creates a mailbox             state: a1   timer: a1   knows a1
 //   a2 moves the timer               state: a1   timer: a2   knows a1, a2
 //   b1 adds a letter, concurrently   state: b1   timer: a1   knows a1, b1
 //
-// A change is overwritten if some version knows it, but names another one for that part. So a2 has overwritten the timer of b1, and b1 the state of a2.
+// A change is overwritten if some version knows it, but names another one for that part. So a2 has
+// overwritten the timer of b1, and b1 the state of a2.
 //
-// Forgetting is safe. A version without a history counts as having changed every part and knowing only
-// itself. It then overwrites nothing, and only its descendants overwrite it.
+// Forgetting is safe. A version without a history counts as having changed every part and knowing
+// only itself. It then overwrites nothing, and only its descendants overwrite it.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
 import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
@@ -33,8 +35,9 @@ import type { Timer } from './timer.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
 
 /**
- * The change that has given a setting its value, and then the concurrent changes that the version knows without having overwritten them.
- * The settings are the code, the lifetime, the quorum and each timer. UNSTORED is the change of a merge that has yet to be stored.
+ * The change that has given a setting its value, and then the concurrent changes that the version
+ * knows without having overwritten them. The settings are the code, the lifetime, the quorum and
+ * each timer. UNSTORED is the change of a merge that has yet to be stored.
  */
 export type Changes = readonly Dot[]
 
@@ -43,9 +46,14 @@ export interface History {
   readonly of: Dot
   /** The version, and those whose states have gone into it. */
   readonly ancestors: DotSet
-  /** Those, and the siblings whose settings it has seen. Absent if it has only seen its ancestors. */
+  /**
+   * Those, and the siblings whose settings it has seen. Absent if it has only seen its ancestors.
+   */
   readonly known?: DotSet | undefined
-  /** The last change of the state. UNSTORED in a version that was combined in memory: the write that stores it will be that change. */
+  /**
+   * The last change of the state. UNSTORED in a version that was combined in memory: the write that
+   * stores it will be that change.
+   */
   readonly state: Dot
   /** If that change was the upgrade to the present code: the change before it. */
   readonly upgradedFrom?: Dot | undefined
@@ -60,17 +68,26 @@ export interface History {
 
 export interface TimerHistory {
   readonly name: string
-  /** The clients' requests or the merges that last set or cleared the timer, or the tick that cleared it. */
+  /**
+   * The clients' requests or the merges that last set or cleared the timer, or the tick that
+   * cleared it.
+   */
   readonly set: Changes
   /** The last tick or upgrade that has changed it since. UNSTORED as for the state. */
   readonly advanced?: Dot | undefined
-  /** What that has made of the timer, unless it has ended it. A remnant (lineage.ts) has no timers, so it needs this copy for its merge. */
+  /**
+   * What that has made of the timer, unless it has ended it. A remnant (lineage.ts) has no timers,
+   * so it needs this copy for its merge.
+   */
   readonly advancedTo?: Omit<Timer, 'name'> | undefined
   /** Only in stored histories, and unused. */
   readonly changedState?: Dot | undefined
 }
 
-/** Of more concurrent changes, a history names only some. The others then count as overwritten by the value that was merged from all. */
+/**
+ * Of more concurrent changes, a history names only some. The others then count as overwritten by
+ * the value that was merged from all.
+ */
 const CONCURRENT_CHANGES = 4
 const TIMER_HISTORIES = 2 * TIMERS
 
@@ -127,7 +144,10 @@ interface Version {
 
 /** What an event has made a new version from. */
 export interface Basis {
-  /** The version as the handlers saw it. The new one has the same `Timer` objects, except for the timers that the event has set. */
+  /**
+   * The version as the handlers saw it. The new one has the same `Timer` objects, except for the
+   * timers that the event has set.
+   */
   readonly version: Version
   /** The siblings whose settings the event has seen, and so overwrites. */
   readonly siblings?: readonly Version[]
@@ -151,7 +171,10 @@ export function historyOf({ dot, history, timers = [] }: Version): History {
   }
 }
 
-/** Whether the version continues no other, as far as it knows. Only its descendants are then related to it. */
+/**
+ * Whether the version continues no other, as far as it knows. Only its descendants are then related
+ * to it.
+ */
 export function isFirstVersion({ dot, history }: Version): boolean {
   return history === undefined || !sameDot(history.of, dot)
 }
@@ -165,13 +188,18 @@ export function wasDeployedTo(version: Version): boolean {
   return historyOf(version).hasDeploy === true
 }
 
-/** Whether the state of `version` has all changes of the state of `other`, apart from an upgrade. */
+/**
+ * Whether the state of `version` has all changes of the state of `other`, apart from an upgrade.
+ */
 export function hasStateOf(version: Version, other: Version): boolean {
   const { state, upgradedFrom = state } = historyOf(other)
   return [state, upgradedFrom].some((change) => hasDot(historyOf(version).ancestors, change))
 }
 
-/** The history of a version that takes the code of `donor`. It learns a tombstone's deploy here, because `withSettingsOf` is given no tombstones. */
+/**
+ * The history of a version that takes the code of `donor`. It learns a tombstone's deploy here,
+ * because `withSettingsOf` is given no tombstones.
+ */
 export function withDeployOf(version: Version, donor: Version): History {
   const own: History = { ...historyOf(version), hasDeploy: true }
   if (donor.kind === 'value' || !areRelated(version, donor)) return own
@@ -184,8 +212,9 @@ export function timerHistoryOf({ timers }: History, name: string): TimerHistory 
 }
 
 /**
- * Whether the versions have their settings in common: both have code, and continue the same put. Code that a former owner has deployed concurrently
- * with handing the object on, or giving it up, is not related to it, because nobody has vouched for that code.
+ * Whether the versions have their settings in common: both have code, and continue the same put.
+ * Code that a former owner has deployed concurrently with handing the object on, or giving it up,
+ * is not related to it, because nobody has vouched for that code.
  */
 export function areRelated(a: Version, b: Version): boolean {
   if (a.born !== b.born || a.code === undefined || b.code === undefined) return false
@@ -199,7 +228,10 @@ function hasSeenCode(version: Version, other: Version): boolean {
   return historyOf(other).code.every((deploy) => hasDot(known, deploy))
 }
 
-/** The versions in groups of relatives. A group is limited, because the work of reconciling it grows faster than its size. */
+/**
+ * The versions in groups of relatives. A group is limited, because the work of reconciling it grows
+ * faster than its size.
+ */
 export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
   const families: V[][] = []
   // A version can be related to those of two owners, and then belongs to the later one.
@@ -215,7 +247,10 @@ export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
   return families.map((family) => versions.filter((version) => family.includes(version)))
 }
 
-/** The families that share their lifetime, quorum and timers. Those of a deleted version have ended with it. */
+/**
+ * The families that share their lifetime, quorum and timers. Those of a deleted version have ended
+ * with it.
+ */
 export function undeletedFamiliesOf<V extends Version>(versions: readonly V[]): V[][] {
   return familiesOf(versions.filter(({ kind }) => kind === 'value'))
 }
@@ -283,7 +318,10 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
   }
 }
 
-/** Whether a setting has the value of one of the latest changes. A history names no change for a timer that was cleared long ago. */
+/**
+ * Whether a setting has the value of one of the latest changes. A history names no change for a
+ * timer that was cleared long ago.
+ */
 export function isCurrent([origin]: Changes, latest: Changes): boolean {
   return origin === undefined ? latest.length === 0 : includesDot(latest, origin)
 }
@@ -334,7 +372,8 @@ function withStoredChanges(history: History, dot: Dot): History {
 }
 
 function nextKnowledge(dot: Dot, before: History): Pick<History, 'ancestors' | 'known'> {
-  // A set forgets its last ranges. So the changes that concurrent versions may still name move to the front, however old they are.
+  // A set forgets its last ranges. So the changes that concurrent versions may still name move to
+  // the front, however old they are.
   const named = [before.state, ...before.code, ...before.lifetime, ...before.quorum]
   for (const { set } of before.timers) named.push(...set)
   const extended = (set: DotSet): DotSet =>
@@ -356,7 +395,8 @@ function nextState(
     return isChanged
       ? { state: dot }
       : { state: before.state, ...defined({ upgradedFrom: before.upgradedFrom }) }
-  // A concurrent version will run only the new code's onUpgrade. So what that of the former code has done now counts as a change.
+  // A concurrent version will run only the new code's onUpgrade. So what that of the former code
+  // has done now counts as a change.
   const earlier = base.code?.handlers.includes('onUpgrade') ? undefined : before.upgradedFrom
   if (isChanged) return { state: dot, upgradedFrom: earlier ?? before.state }
   return { state: before.state, ...defined({ upgradedFrom: earlier }) }
@@ -377,7 +417,8 @@ function nextTimers(
       const isSet = (!isDerived && !isDeploy) || (isCleared && timer === undefined)
       return isSet ? { name, set: [dot] } : advancedTimer(rest, dot, timer)
     }
-    // A remnant that a client writes becomes an ordinary version without timers. That must not look as if a tick had ended them.
+    // A remnant that a client writes becomes an ordinary version without timers. That must not look
+    // as if a tick had ended them.
     const isLost = timer === undefined && advancedTo !== undefined && !isDerived
     if (advanced === undefined || isLost) return rest
     const schedule = timer ?? (advancedTo && { ...advancedTo, name })

@@ -1,19 +1,23 @@
-// Keeps what a node writes by itself from undoing what a client has written. A tick, a stored merge and the upgrade of an instance each make a
-// version that no client has asked for. Such a version is derived, and its lineage names the clients' writes that it continues.
+// Keeps what a node writes by itself from undoing what a client has written. A tick, a stored merge
+// and the upgrade of an instance each make a version that no client has asked for. Such a version
+// is derived, and its lineage names the clients' writes that it continues.
 //
-//   1. A derived version goes when all those writes have been superseded, by clients or by a deletion.
-//   2. If a tick has changed its state, it stays as a remnant instead, as long as the object lives on. A remnant is merged like any version
-//      (reconcile.ts), but runs no timers by itself.
-//   3. A version that only repeats another one with new timers also goes when that one has been changed in any way.
+//   1. A derived version goes when all those writes have been superseded, by clients or by a
+//      deletion.
+//   2. If a tick has changed its state, it stays as a remnant instead, as long as the object lives
+//      on. A remnant is merged like any version (reconcile.ts), but runs no timers by itself.
+//   3. A version that only repeats another one with new timers also goes when that one has been
+//      changed in any way.
 //
 //   one side ticks:  {a:2} [a2, continues a1]          the other deletes:  {a:1, b:1} [b1: tombstone]
 //   The second record knows a1, and has no version that continues it. So a1 was superseded, and a2 goes:  {a:2, b:1} [b1: tombstone]
 //
-// No tick is lost when its version goes. The version that stays has not seen it, so its timer is still due.
+// No tick is lost when its version goes. The version that stays has not seen it, so its timer is
+// still due.
 //
-// A stored version may lack its lineage. So a version with code and without a lineage may continue any write,
-// and a record that has one proves nothing. That is why the clients' writes to such objects have a lineage
-// too, which says only that they are not derived.
+// A stored version may lack its lineage. So a version with code and without a lineage may continue
+// any write, and a record that has one proves nothing. That is why the clients' writes to such
+// objects have a lineage too, which says only that they are not derived.
 import { parseStub } from '../instance.ts'
 import { SIBLINGS } from '../limits.ts'
 import type { Millis } from '../time.ts'
@@ -117,7 +121,10 @@ export function hasSeen(context: VersionVector, version: Version): boolean {
   return derivationOf(version)?.isChanged !== true && knowsWritesOf(context, version)
 }
 
-/** The lineage of a client's write or a deletion. Undefined for the many objects from which no node derives anything. */
+/**
+ * The lineage of a client's write or a deletion. Undefined for the many objects from which no node
+ * derives anything.
+ */
 export function lineageOfWrite(version: Version, parents: readonly Version[]): Lineage | undefined {
   return needsLineage(version) || parents.some(needsLineage) ? { of: version.dot } : undefined
 }
@@ -129,7 +136,8 @@ function needsLineage({ kind, lineage, timers, code }: Version): boolean {
 }
 
 /**
- * The lineage of a version that a node has derived from others. Undefined if it would name too many writes.
+ * The lineage of a version that a node has derived from others. Undefined if it would name too many
+ * writes.
  *
  * @param parents without outranked rivals, whose writes must not keep the object alive
  * @param isChanged whether anything but the parents has gone into its state
@@ -171,7 +179,10 @@ export function withoutWrites<V extends Version>(
   return { ...version, lineage: { of: version.dot, derived: { ...derived, writes } } }
 }
 
-/** The versions, after the derived ones have yielded to what the other record has superseded. Pass the result through `withoutOrphans`. */
+/**
+ * The versions, after the derived ones have yielded to what the other record has superseded. Pass
+ * the result through `withoutOrphans`.
+ */
 export function yieldTo<V extends Version>(
   versions: readonly V[],
   { context, siblings }: { readonly context: VersionVector; readonly siblings: readonly Version[] }
@@ -189,8 +200,9 @@ export function yieldTo<V extends Version>(
 }
 
 /**
- * The concurrent versions of two sides that would cancel each other out, and so have to stay. While the votes on two rivals (seniority.ts) are still
- * coming in, two nodes may each merge them in favour of another. Each merge then seems to have superseded the write that the other continues.
+ * The concurrent versions of two sides that would cancel each other out, and so have to stay. While
+ * the votes on two rivals (seniority.ts) are still coming in, two nodes may each merge them in
+ * favour of another. Each merge then seems to have superseded the write that the other continues.
  *
  * @param left what is left of both sides after they have yielded
  */
@@ -219,8 +231,8 @@ export function withoutOrphans<V extends Version>(versions: V[]): V[] {
 }
 
 /**
- * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without
- * a history. An instance has the code of its class, whichever version it names.
+ * Whether `other` is the same object with the same code, and lasts as long. That decides for
+ * versions without a history. An instance has the code of its class, whichever version it names.
  */
 function looksAlike(
   other: Version,

@@ -1,9 +1,10 @@
 // When the timers of an object with concurrent versions are due, and on which version they run:
 //
-//   - A repeating timer runs once for the object, on the last version that has it. It is due at the latest of the due times, because a tick that has run
-//     in one version need not run for another.
-//   - A timer that runs only once runs on each version, at that version's own time. At a replica it runs only on the version in which it is due first,
-//     because the versions share the `local` that it changes.
+//   - A repeating timer runs once for the object, on the last version that has it. It is due at the
+//     latest of the due times, because a tick that has run in one version need not run for another.
+//   - A timer that runs only once runs on each version, at that version's own time. At a replica it
+//     runs only on the version in which it is due first, because the versions share the `local`
+//     that it changes.
 //
 // The result depends only on the versions, so all nodes with the same versions agree.
 
@@ -20,7 +21,10 @@ export interface ScheduledTimer {
   readonly version: Sibling
 }
 
-/** The timers that will run, in the order of their names, and for one name with the last version first. */
+/**
+ * The timers that will run, in the order of their names, and for one name with the last version
+ * first.
+ */
 export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTimer[] {
   const all = versions.flatMap(
     (version) => version.timers?.map((timer) => ({ timer, version })) ?? []
@@ -40,8 +44,8 @@ export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTime
 }
 
 /**
- * One timer for each name, in the order of the names. The last timer of a name decides how often and where it runs. If it repeats, it takes the latest
- * due time, and otherwise the earliest.
+ * One timer for each name, in the order of the names. The last timer of a name decides how often
+ * and where it runs. If it repeats, it takes the latest due time, and otherwise the earliest.
  */
 export function mergeTimers(timers: readonly Timer[]): readonly Timer[] {
   const named = Map.groupBy(timers, ({ name }) => name)
@@ -54,7 +58,8 @@ function byName(a: Timer, b: Timer): number {
 
 function merged(earlier: Timer, later: Timer): Timer {
   if (later.every === undefined) return { ...later, due: Math.min(earlier.due, later.due) }
-  // After a failed tick, `due` is the time of the retry, and `scheduled` that of the tick. If the earlier version is further on, that failure is void.
+  // After a failed tick, `due` is the time of the retry, and `scheduled` that of the tick. If the
+  // earlier version is further on, that failure is void.
   const [before, after] = [earlier.scheduled ?? earlier.due, later.scheduled ?? later.due]
   if (before <= after) return later
   const { failures: _, scheduled: __, ...timer } = later
@@ -62,11 +67,13 @@ function merged(earlier: Timer, later: Timer): Timer {
 }
 
 /**
- * Corrects timers after the clocks were set back. Versions from before that seem to come from the future, and their repeating timers would
- * not tick until the clocks have caught up. So if the next tick of such a timer is further away than its interval, it becomes due now.
+ * Corrects timers after the clocks were set back. Versions from before that seem to come from the
+ * future, and their repeating timers would not tick until the clocks have caught up. So if the next
+ * tick of such a timer is further away than its interval, it becomes due now.
  *
- * That holds only for a timer that was ticking by the writer's clock. Any other waits for a time that its object has chosen, and must not run early
- * because a node with a fast clock has written the object since.
+ * That holds only for a timer that was ticking by the writer's clock. Any other waits for a time
+ * that its object has chosen, and must not run early because a node with a fast clock has written
+ * the object since.
  */
 export function correctForClockRollback(
   versions: readonly Sibling[],
@@ -95,7 +102,10 @@ export function correctForClockRollback(
   })
 }
 
-/** When the next timers of a copy are due: those that run once for the object (`primary`), and those that run at every replica. */
+/**
+ * When the next timers of a copy are due: those that run once for the object (`primary`), and those
+ * that run at every replica.
+ */
 export interface DueTimes {
   readonly primary?: Millis
   readonly replica?: Millis
@@ -128,7 +138,11 @@ export function dueTimesOf(
   }
 }
 
-/** When a timer with on: 'replica' runs next at a node: when it is due, or when its failed tick is tried again. @param id as for `dueAtReplica` */
+/**
+ * When a timer with on: 'replica' runs next at a node: when it is due, or when its failed tick is
+ * tried again.
+ * @param id as for `dueAtReplica`
+ */
 export function nextAtReplica(
   id: string,
   versions: readonly Sibling[],
@@ -141,7 +155,10 @@ export function nextAtReplica(
     : Math.max(due, ticks.get(retryName(versions, timer.name)) ?? 0)
 }
 
-/** The name under which a replica stores, among its ticks, when to retry a failed tick. It has the code's hash, so that new code retries at once. */
+/**
+ * The name under which a replica stores, among its ticks, when to retry a failed tick. It has the
+ * code's hash, so that new code retries at once.
+ */
 export function retryName(versions: readonly Sibling[], name: string): string {
   return `\0${versions.at(-1)?.code?.hash.slice(0, 8)}${name}`
 }

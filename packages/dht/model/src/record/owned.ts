@@ -1,8 +1,10 @@
-// How an owned key (../entries.ts) is stored and sent: as an ordinary record with one version, whose state is the list of entries. So hints,
-// anti-entropy, watches, backups and exports need not know of it.
+// How an owned key (../entries.ts) is stored and sent: as an ordinary record with one version,
+// whose state is the list of entries. So hints, anti-entropy, watches, backups and exports need not
+// know of it.
 //
-// Nobody signs a record, so every other field is derived from the entries, and a receiver derives it again. The dot is a hash of the state.
-// Two records that differ therefore look concurrent, and only packages/dht/replication/src/owned decides what supersedes what.
+// Nobody signs a record, so every other field is derived from the entries, and a receiver derives
+// it again. The dot is a hash of the state. Two records that differ therefore look concurrent, and
+// only packages/dht/replication/src/owned decides what supersedes what.
 import {
   compareEntries,
   ownerOf,
@@ -19,15 +21,18 @@ import { decodeValue, type EncodedValue, encodeValue, withinSize } from '../valu
 import { EMPTY_RECORD, type ObjectRecord, type Sibling } from './record.ts'
 
 /**
- * Inside a node, an owned key has this prefix. A key with the prefix is an ordinary one unless a public key
- * follows.
+ * Inside a node, an owned key has this prefix. A key with the prefix is an ordinary one unless a
+ * public key follows.
  */
 const OWNED = 'halley:owned:'
 
 /** The incarnation id of all owned records: "owned" in ASCII. */
 const BORN = '6f776e6564000000'
 
-/** The cap on `writtenAt`, in the year 2100. `writtenAt` is taken from a sequence number, which is usually a time, but may be far higher. */
+/**
+ * The cap on `writtenAt`, in the year 2100. `writtenAt` is taken from a sequence number, which is
+ * usually a time, but may be far higher.
+ */
 const LATEST_TIME = 4_102_444_800_000
 
 export function isOwned(key: Key): boolean {
@@ -50,7 +55,8 @@ export function isOwnedRecord({ siblings }: ObjectRecord): boolean {
 
 /**
  * @param entries as `latestEntries` orders them
- * @param earlier the `entries` of an earlier call, unchanged. What both lists have is not encoded again
+ * @param earlier the `entries` of an earlier call, unchanged. What both lists have is not encoded
+ *   again
  */
 export function ownedRecord(
   key: Key,
@@ -76,7 +82,10 @@ const layouts = new WeakMap<readonly SignedEntry[], Layout>()
 const hashes = new WeakMap<EncodedValue, string>()
 const guestBytes = new WeakMap<EncodedValue, number>()
 
-/** Encodes the entries. Each run of them that the earlier list has too is copied from its state in one piece. */
+/**
+ * Encodes the entries. Each run of them that the earlier list has too is copied from its state in
+ * one piece.
+ */
 function layoutOf(entries: readonly SignedEntry[], earlier: readonly SignedEntry[]): Layout {
   const old = layouts.get(earlier)
   const offsets = new Uint32Array(entries.length + 1)

@@ -1,13 +1,17 @@
-// The owner of a single object: an Ed25519 key, whose holder alone may deploy to it (docs/build/objects/guarding.md).
+// The owner of a single object: an Ed25519 key, whose holder alone may deploy to it
+// (docs/build/objects/guarding.md).
 //
-// The owner signs each deploy, as for a class. But this proof also goes to the object's coordinator, which may be a stranger. So it is valid for one
-// request only:
+// The owner signs each deploy, as for a class. But this proof also goes to the object's
+// coordinator, which may be a stranger. So it is valid for one request only:
 //
-//   proof            <public key>.<milliseconds since 1970>.<signature>.<names of the cluster, with commas between them>
+//   proof            <public key>.<milliseconds since 1970>.<signature>.<names of the cluster, with
+//                    commas between them>
 //   what is signed   halley owner 1 <that time> <SHA-256 of the code> <terms> <key of the object>
-//   terms            SHA-256 of the JSON [action, names of the cluster, [value] or null, adopt, handTo or null]
+//   terms            SHA-256 of the JSON [action, names of the cluster, [value] or null, adopt,
+//                    handTo or null]
 //
-// A version keeps the signature of the deploy that brought its code. So nobody can give an object another's key, not even by an import.
+// A version keeps the signature of the deploy that brought its code. So nobody can give an object
+// another's key, not even by an import.
 import { sha256 } from '../key.ts'
 import type { Millis } from '../time.ts'
 import { FLAG, flagged, hex, optional, text, whole } from '../wire/codecs.ts'
@@ -36,7 +40,10 @@ export interface OwnerClaim {
   readonly handTo?: string | undefined
 }
 
-/** Whether a request with these options is the owner's. A key alone does not make it so. packages/interfaces/client/src/key-space.ts has the same rule. */
+/**
+ * Whether a request with these options is the owner's. A key alone does not make it so.
+ * packages/interfaces/client/src/key-space.ts has the same rule.
+ */
 export function asksAsOwner(
   options: Readonly<Partial<Record<'owned' | 'adopt' | 'handTo', unknown>>>
 ): boolean {
@@ -101,8 +108,8 @@ interface Version {
 }
 
 /**
- * The ownership that counts among concurrent versions of one object. Giving it up beats everything, and a transfer beats a deploy. So a partition
- * cannot give an object back to a former owner.
+ * The ownership that counts among concurrent versions of one object. Giving it up beats everything,
+ * and a transfer beats a deploy. So a partition cannot give an object back to a former owner.
  */
 export function latestOwnership(
   versions: readonly Version[],
@@ -134,7 +141,9 @@ function byPrecedence(a: Ownership, b: Ownership): number {
   )
 }
 
-/** Whose code the version runs. A concurrent version with the same code may have the later answer. */
+/**
+ * Whose code the version runs. A concurrent version with the same code may have the later answer.
+ */
 export function ownershipAmong(
   versions: readonly Version[],
   version: Version
@@ -145,7 +154,10 @@ export function ownershipAmong(
   )
 }
 
-/** Equal for objects that are in the same hands. No others are merged, or a stranger's state would pass for the owner's. */
+/**
+ * Equal for objects that are in the same hands. No others are merged, or a stranger's state would
+ * pass for the owner's.
+ */
 export function titleOf(ownership: Title | undefined): string {
   return ownership === undefined ? '' : `${ownership.key} ${holderOf(ownership)}`
 }

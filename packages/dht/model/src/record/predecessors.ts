@@ -1,12 +1,16 @@
-// An object that its owner creates again names the incarnations (`born`) that it follows. A concurrent write may have kept one of them alive. That version
-// then gets the new object's code (reconcile.ts), and cannot outrank it (seniority.ts).
+// An object that its owner creates again names the incarnations (`born`) that it follows. A
+// concurrent write may have kept one of them alive. That version then gets the new object's code
+// (reconcile.ts), and cannot outrank it (seniority.ts).
 //
 // Only the holders of an object know its incarnation, so a stranger cannot claim to follow it.
 import { INCARNATION_DIGITS } from '../limits.ts'
 import { hex, list, struct } from '../wire/codecs.ts'
 
 export interface Predecessors {
-  /** The version's own incarnation. The field is void in a copy that has got another one, such as by an import. */
+  /**
+   * The version's own incarnation. The field is void in a copy that has got another one, such as by
+   * an import.
+   */
   readonly of: string
   /** The latest first. */
   readonly incarnations: readonly string[]

@@ -1,29 +1,33 @@
-// Version vector pruning. Over the years an object is written by more and more writers (actors), and each adds an entry to its vector
-// (version.ts). Most of these entries are about writes (events) that all replicas have long known.
+// Version vector pruning. Over the years an object is written by more and more writers (actors),
+// and each adds an entry to its vector (version.ts). Most of these entries are about writes
+// (events) that all replicas have long known.
 //
-// Each entry has a time: when its actor last wrote a version, or when one of its versions was last superseded. An entry is removed if all
-// of this holds:
+// Each entry has a time: when its actor last wrote a version, or when one of its versions was last
+// superseded. An entry is removed if all of this holds:
 //
 //   - It is not among the `keep` latest entries.
-//   - It is older than the latest entry by more than the grace time. (For entries beyond the VECTOR_LATEST latest ones, the age does not
-//     matter.) A vote between objects that the record still has (seniority.ts) does not age.
+//   - It is older than the latest entry by more than the grace time. (For entries beyond the
+//     VECTOR_LATEST latest ones, the age does not matter.) A vote between objects that the record
+//     still has (seniority.ts) does not age.
 //   - The record has no version of its actor.
 //
 // Only the record decides, so replicas with the same record remove the same entries.
 //
 // With the entry, the record forgets that these events have happened. This has three consequences:
 //
-//   - A copy that was away for longer than the grace time may bring back a version that was superseded. It becomes a sibling: the object
-//     has one version too many, but none is lost.
-//   - The actor itself no longer knows its counter, so it must not write under this name again. A replica that removes
-//     its own entry takes a new name (packages/dht/replication/src/replica/replica.ts).
+//   - A copy that was away for longer than the grace time may bring back a version that was
+//     superseded. It becomes a sibling: the object has one version too many, but none is lost.
+//   - The actor itself no longer knows its counter, so it must not write under this name again. A
+//     replica that removes its own entry takes a new name
+//     (packages/dht/replication/src/replica/replica.ts).
 //   - A client's context that names such an event is refused as unknown.
 //
-// The times come from the clocks of the coordinators. If one clock is ahead, all other entries look older by that much. So the grace time
-// has to be longer than the difference between clocks.
+// The times come from the clocks of the coordinators. If one clock is ahead, all other entries look
+// older by that much. So the grace time has to be longer than the difference between clocks.
 //
-// Why superseding renews an entry: otherwise, if an old version was superseded, its entry could be removed at once. Then a replica that
-// does not know of the new version yet would bring the old one back.
+// Why superseding renews an entry: otherwise, if an old version was superseded, its entry could be
+// removed at once. Then a replica that does not know of the new version yet would bring the old one
+// back.
 
 import { LAST_SECOND, VECTOR_LATEST } from '../limits.ts'
 import type { Millis } from '../time.ts'
@@ -68,7 +72,9 @@ export function prune<Record extends Prunable>(record: Record, { keep, graceMs }
   return { ...record, context, times: keptTimes }
 }
 
-/** The times after an event at `now` in which the actors wrote versions, or had versions superseded. */
+/**
+ * The times after an event at `now` in which the actors wrote versions, or had versions superseded.
+ */
 export function touch(
   times: EntryTimes | undefined,
   actors: Iterable<Actor>,
@@ -80,8 +86,9 @@ export function touch(
   return touched
 }
 
-// The time of a new event, which must not be earlier than the latest time in the record: clocks differ, and a new event must not look old.
-// If the latest time is days ahead, some clock was wrong. Then each event counts as one second more, so that the order stays right.
+// The time of a new event, which must not be earlier than the latest time in the record: clocks
+// differ, and a new event must not look old. If the latest time is days ahead, some clock was
+// wrong. Then each event counts as one second more, so that the order stays right.
 function eventTime(times: readonly number[], now: Millis): number {
   const latest = Math.max(0, ...times)
   const seconds = Math.floor(now / 1_000)

@@ -1,5 +1,5 @@
-// The rules for concurrent versions of an object (docs/build/objects/concurrent.md). Each part merges by
-// itself, and a side that has changed it beats a side that has not (history.ts).
+// The rules for concurrent versions of an object (docs/build/objects/concurrent.md). Each part
+// merges by itself, and a side that has changed it beats a side that has not (history.ts).
 //
 //   part       one side has changed it           both have
 //   ─────────  ────────────────────────────────  ──────────────────────────────────────────────────────
@@ -9,12 +9,15 @@
 //   quorum     the other side takes it           that of the last version
 //   a timer    the other side takes it           `mergeTimers`
 //
-// The run of a timer goes where its state goes, so a one-shot timer runs again for a write that it has not seen.
-// onMerge has the last word on timers and the lifetime (packages/dht/objects/src/events/merge.ts).
+// The run of a timer goes where its state goes, so a one-shot timer runs again for a write that it
+// has not seen. onMerge has the last word on timers and the lifetime
+// (packages/dht/objects/src/events/merge.ts).
 //
-// A deploy outlasts its version: one that was deleted or has expired still passes on its code. An owner's new object under the key counts as a deploy too.
+// A deploy outlasts its version: one that was deleted or has expired still passes on its code. An
+// owner's new object under the key counts as a deploy too.
 //
-// All functions are pure, and stored versions never change. So nodes that hold the same versions agree, in whatever order those arrived.
+// All functions are pure, and stored versions never change. So nodes that hold the same versions
+// agree, in whatever order those arrived.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
 import { SIBLINGS, TIMERS } from '../limits.ts'
@@ -58,7 +61,10 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 
 // ── settings ──
 
-/** The versions, each with the settings that its relatives have changed. Other code needs an upgrade instead: see `successorsAmong`. */
+/**
+ * The versions, each with the settings that its relatives have changed. Other code needs an upgrade
+ * instead: see `successorsAmong`.
+ */
 export function shareSettings(versions: Versions): Versions {
   const withCode = changeFamilies(versions, familiesOf, shareCode)
   return changeFamilies(withCode, undeletedFamiliesOf, (family) => {
@@ -94,7 +100,10 @@ function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions 
   return current.every(isRemnant) ? current : current.filter((version) => !isRemnant(version))
 }
 
-/** The sides that have changed the state, if there are several. One's shorter lifetime must not end another's write. */
+/**
+ * The sides that have changed the state, if there are several. One's shorter lifetime must not end
+ * another's write.
+ */
 function writersAmong(versions: Versions): Versions {
   const isBehind = (version: Sibling): boolean =>
     versions.some((other) => hasStateOf(other, version) && !hasStateOf(version, other))
@@ -106,7 +115,9 @@ function withLifetimeOf({ expiresAt: _, ...version }: Sibling, donors: Versions)
   return { ...version, ...defined({ expiresAt: latestExpiry(donors) }) }
 }
 
-/** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
+/**
+ * When the last of the versions expires. Undefined if there are none, or if one of them never does.
+ */
 export function latestExpiry(versions: Versions): number | undefined {
   const end = Math.max(...versions.map(({ expiresAt }) => expiresAt ?? Number.POSITIVE_INFINITY))
   return Number.isFinite(end) ? end : undefined
@@ -136,7 +147,10 @@ interface MergedTimer {
   readonly name: string
   /** The versions whose timer no client has set or cleared since. */
   readonly current: Versions
-  /** Those of them whose timer no tick or upgrade has advanced since, apart from ticks that have to run again. */
+  /**
+   * Those of them whose timer no tick or upgrade has advanced since, apart from ticks that have to
+   * run again.
+   */
   readonly furthest: Versions
   readonly timer: Timer | undefined
 }
@@ -165,7 +179,10 @@ function timerAmong(versions: Versions, name: string): MergedTimer {
   return { name, current, furthest, timer: merged(furthest) ?? merged(skipped) ?? merged(unseen) }
 }
 
-/** Whether a one-shot timer has run on the version without a write of `other`, where it is still to run. */
+/**
+ * Whether a one-shot timer has run on the version without a write of `other`, where it is still to
+ * run.
+ */
 function hasRunWithout(version: Sibling, other: Sibling, name: string): boolean {
   const [waiting, history] = [timerNamed(other, name), historyOf(version)]
   if (waiting === undefined || waiting.every !== undefined) return false
@@ -179,7 +196,10 @@ function hasRunWithout(version: Sibling, other: Sibling, name: string): boolean 
   )
 }
 
-/** The timers that a version brings to a merge. A remnant (lineage.ts) brings only those that its ticks have advanced. */
+/**
+ * The timers that a version brings to a merge. A remnant (lineage.ts) brings only those that its
+ * ticks have advanced.
+ */
 function timersOf(version: Sibling): readonly Timer[] {
   if (!isRemnant(version)) return version.timers ?? []
   return historyOf(version).timers.flatMap(({ name, advancedTo }) =>
@@ -213,7 +233,10 @@ export function withCodeOf(version: Sibling, donor: Sibling): Sibling {
   return { ...rest, ...defined({ code, owner, ownership }), history: withDeployOf(version, donor) }
 }
 
-/** For each version whose code a deploy has replaced: the sibling that has the new code, which may have ended. Replaced code must not run. */
+/**
+ * For each version whose code a deploy has replaced: the sibling that has the new code, which may
+ * have ended. Replaced code must not run.
+ */
 export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Sibling> {
   if (versions.every(({ code }) => code?.hash === versions[0]?.code?.hash)) return NO_SUCCESSORS
   const deployed = new Map<Sibling, Sibling>()
@@ -245,7 +268,10 @@ function lastDeployOfOwner(owned: Versions, version: Sibling): Sibling | undefin
   return owned.find(({ ownership }) => ownership === last)
 }
 
-/** The sibling whose code has yet to upgrade the version. After an import, which brings no histories, nothing else connects the two. */
+/**
+ * The sibling whose code has yet to upgrade the version. After an import, which brings no
+ * histories, nothing else connects the two.
+ */
 function awaitedBy(version: Sibling, versions: Versions): Sibling | undefined {
   const awaited = awaitedCodeOf(version)
   if (awaited === undefined) return undefined
@@ -279,7 +305,10 @@ function continuesState(host: Sibling, other: Sibling): boolean {
   return descendsFrom(host, other, historyOf(other).state)
 }
 
-/** Whether `other` has only upgraded a state that `host` continues. With the same code, `host` has been upgraded too. */
+/**
+ * Whether `other` has only upgraded a state that `host` continues. With the same code, `host` has
+ * been upgraded too.
+ */
 function continuesUpgrade(host: Sibling, other: Sibling): boolean {
   return descendsFrom(host, other, historyOf(other).upgradedFrom)
 }
@@ -297,8 +326,8 @@ export interface StateGroup {
 }
 
 /**
- * Groups the versions that need no onMerge. Equal ones arise if two coordinators run the same request, tick or merge.
- * The groups are in the order of their last members.
+ * Groups the versions that need no onMerge. Equal ones arise if two coordinators run the same
+ * request, tick or merge. The groups are in the order of their last members.
  */
 export function groupByState(versions: Versions): StateGroup[] {
   const groups = new Map(versions.map((version) => [version, [version]]))
@@ -320,14 +349,18 @@ export function groupByState(versions: Versions): StateGroup[] {
     .sort((a, b) => placeOf(a) - placeOf(b))
 }
 
-/** Whether one version has room for the timers of all. Their number is limited as that of a family is. */
+/**
+ * Whether one version has room for the timers of all. Their number is limited as that of a family
+ * is.
+ */
 function fitInOne(versions: Versions): boolean {
   const { length } = timerNamesIn(versions)
   return length === 0 || (length <= TIMERS && versions.length <= SIBLINGS)
 }
 
 /**
- * The one version that several with the same code become. It has the dot of the host until it is stored.
+ * The one version that several with the same code become. It has the dot of the host until it is
+ * stored.
  *
  * @param merged the result of onMerge, if the state is not the host's
  */
@@ -355,7 +388,8 @@ function combinedHistory(
 ): History {
   const others = members.filter((member) => member !== host)
   const history = withSettingsOf(combined, members)
-  // Two changes with equal results are still two changes, so a version that continues only one of them must not pass for both.
+  // Two changes with equal results are still two changes, so a version that continues only one of
+  // them must not pass for both.
   const isNewState = isMerged || !others.every((one) => hasStateOf(host, one))
   const timers = history.timers.map(({ advanced: _, advancedTo: __, ...setting }): TimerHistory => {
     const { name } = setting

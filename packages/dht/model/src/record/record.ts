@@ -1,22 +1,26 @@
-// A record is all that a replica knows of an object: a version vector, and the siblings, which are the versions that have not been
-// superseded (version.ts).
+// A record is all that a replica knows of an object: a version vector, and the siblings, which are
+// the versions that have not been superseded (version.ts).
 //
-// Each write has an id, its dot: the writer (actor) and a counter. In a record, a write is in one of three states:
+// Each write has an id, its dot: the writer (actor) and a counter. In a record, a write is in one
+// of three states:
 //
 //   unknown      The vector does not cover its dot.
 //   current      The vector covers its dot, and a sibling has that dot.
 //   superseded   The vector covers its dot, but no sibling has it.
 //
-// Invariants: the vector covers the dot of every sibling, and the siblings are sorted by their dots.
+// Invariants: the vector covers the dot of every sibling, and the siblings are sorted by their
+// dots.
 //
-// `merge` joins the knowledge of two records. For the clients' writes it is associative, commutative and idempotent, so replicas may receive them in
-// any order and any number of times. For example, with the vector in braces and the siblings in brackets:
+// `merge` joins the knowledge of two records. For the clients' writes it is associative,
+// commutative and idempotent, so replicas may receive them in any order and any number of times.
+// For example, with the vector in braces and the siblings in brackets:
 //
 //   {a:1} [a1]  +  {a:2} [a2]       =  {a:2} [a2]              The second record knows a1 as superseded.
 //   {a:2} [a2]  +  {a:1, b:1} [b1]  =  {a:2, b:1} [a2, b1]     Neither knows the other's version, so both stay.
 //
-// A "derived" version is one that no client has asked for, such as that of a tick. It must not undo a client's concurrent write, so lineage.ts has
-// further rules that remove it. Which merge removes it may depend on their order. But once one replica has removed it, all do, so they converge.
+// A "derived" version is one that no client has asked for, such as that of a tick. It must not undo
+// a client's concurrent write, so lineage.ts has further rules that remove it. Which merge removes
+// it may depend on their order. But once one replica has removed it, all do, so they converge.
 
 import { CRDT_MARK } from '../crdt/declaration.ts'
 import { seal, splitState } from '../crdt/stored.ts'
@@ -68,10 +72,16 @@ import {
   withDot
 } from './version.ts'
 
-/** One version of an object: a value, or a tombstone, which marks that the object was deleted. With code it is an active object. */
+/**
+ * One version of an object: a value, or a tombstone, which marks that the object was deleted. With
+ * code it is an active object.
+ */
 export interface Content extends Extensible {
   readonly kind: 'value' | 'tombstone'
-  /** Absent for a plain value. A tombstone has code only if a concurrent write may need it for its upgrade (reconcile.ts). */
+  /**
+   * Absent for a plain value. A tombstone has code only if a concurrent write may need it for its
+   * upgrade (reconcile.ts).
+   */
   readonly code?: Code
   /** The encoded state; see values/value.ts. Empty for a tombstone. */
   readonly state: Uint8Array
@@ -80,46 +90,79 @@ export interface Content extends Extensible {
   /** The object's own (N, R, W), if it chose them. */
   readonly quorum?: Quorum
   /**
-   * The id of the object's incarnation, which lasts from its creation to its deletion or expiry: 16 hex digits. Replica-local
-   * state belongs to one incarnation, so a later object with the same key does not see it. No client learns it, because it proves that a node has held a copy
+   * The id of the object's incarnation, which lasts from its creation to its deletion or expiry: 16
+   * hex digits. Replica-local state belongs to one incarnation, so a later object with the same key
+   * does not see it. No client learns it, because it proves that a node has held a copy
    * (packages/dht/replication/src/replica/senders.ts).
    */
   readonly born: string
-  /** The node whose client put the version. Disk space and the cost of handlers are charged to it. */
+  /**
+   * The node whose client put the version. Disk space and the cost of handlers are charged to it.
+   */
   readonly owner?: string
-  /** When the version was written, in milliseconds since 1970, by the clock of the coordinator. It is never used to order versions. */
+  /**
+   * When the version was written, in milliseconds since 1970, by the clock of the coordinator. It
+   * is never used to order versions.
+   */
   readonly writtenAt: number
   /** From this time on the version counts as absent, in milliseconds since 1970. */
   readonly expiresAt?: number
-  /** Whether a client has written the version, or a node has derived it by itself. Only `applyEdits` sets it. */
+  /**
+   * Whether a client has written the version, or a node has derived it by itself. Only `applyEdits`
+   * sets it.
+   */
   readonly lineage?: Lineage
-  /** The key that the code belongs to. It counts only once it has been verified (packages/dht/objects/src/owners.ts). */
+  /**
+   * The key that the code belongs to. It counts only once it has been verified
+   * (packages/dht/objects/src/owners.ts).
+   */
   readonly ownership?: Ownership
-  /** The last failure of each primary timer, oldest first, until that timer succeeds or the code changes. */
+  /**
+   * The last failure of each primary timer, oldest first, until that timer succeeds or the code
+   * changes.
+   */
   readonly timerFailures?: readonly TimerFailure[]
   /** Which writes last changed its parts. Only `applyEdits` stores it. */
   readonly history?: History
   readonly upgradeFailure?: StoredUpgradeFailure
   readonly predecessors?: Predecessors
-  /** With a history: when its first ancestor was written, if that is known. Only `applyEdits` sets it. */
+  /**
+   * With a history: when its first ancestor was written, if that is known. Only `applyEdits` sets
+   * it.
+   */
   readonly createdAt?: Millis
-  /** A digest of the value and the user that the object's code was put with. It tells a repeated put from another one. */
+  /**
+   * A digest of the value and the user that the object's code was put with. It tells a repeated put
+   * from another one.
+   */
   readonly initial?: string
-  /** A digest of the requests and one-shot timers that have changed the state. Equal states count as one only if it is equal too. */
+  /**
+   * A digest of the requests and one-shot timers that have changed the state. Equal states count as
+   * one only if it is equal too.
+   */
   readonly requests?: string
-  /** A plain value that was written without a context or a condition. Among those, the latest is the value. */
+  /**
+   * A plain value that was written without a context or a condition. Among those, the latest is the
+   * value.
+   */
   readonly isBlind?: true
 }
 
 export const INITIAL_DIGITS = 16
 const REQUESTS_DIGITS = 12
 
-/** The `requests` of a version that has come from these requests, or from versions with these digests. */
+/**
+ * The `requests` of a version that has come from these requests, or from versions with these
+ * digests.
+ */
 export function digestOfRequests(parts: readonly (string | undefined)[]): string {
   return sha256(parts.join('\n')).slice(0, REQUESTS_DIGITS)
 }
 
-/** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
+/**
+ * A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted
+ * and exported with the version.
+ */
 export const CONTENT_FIELDS = new TaggedFields<Content>({
   lineage: { tag: 2, codec: LINEAGE },
   ownership: { tag: 3, codec: OWNERSHIP },
@@ -139,7 +182,10 @@ export interface Sibling extends Content {
 }
 
 export interface ObjectRecord {
-  /** All writes that this record knows. Clients get it in encoded form, as the context of their next put. */
+  /**
+   * All writes that this record knows. Clients get it in encoded form, as the context of their next
+   * put.
+   */
   readonly context: VersionVector
   /** The times of the entries in `context`. They only decide which entries may be pruned. */
   readonly times?: EntryTimes
@@ -165,13 +211,18 @@ export const EMPTY_RECORD: ObjectRecord = Object.freeze({
   siblings: Object.freeze([]) as readonly Sibling[]
 })
 
-/** A change to a record: it removes the versions with these dots, and adds a new one unless `content` is absent. */
+/**
+ * A change to a record: it removes the versions with these dots, and adds a new one unless
+ * `content` is absent.
+ */
 export interface Edit {
   readonly supersedes: readonly Dot[]
   readonly content?: Content
   /** What the new version was made from. Absent if it continues no version with code. */
   readonly basis?: Basis | undefined
-  /** No client has asked for the new version (lineage.ts). `changed`: a tick has changed its state. */
+  /**
+   * No client has asked for the new version (lineage.ts). `changed`: a tick has changed its state.
+   */
   readonly derived?: 'unchanged' | 'changed'
   /** For the write of a retry: the entry that it leaves in the vector (receipts.ts). */
   readonly receipt?: Dot
@@ -193,7 +244,8 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
       survivors.set(dotKey(sibling.dot), sibling)
   }
 
-  // `yieldTo`, `withoutOrphans` and `cancelledOut` apply the rules for derived versions, such as those of ticks (lineage.ts).
+  // `yieldTo`, `withoutOrphans` and `cancelledOut` apply the rules for derived versions, such as
+  // those of ticks (lineage.ts).
   const siblings = withoutOrphans([...survivors.values()])
   siblings.push(...cancelledOut(unknownTo(b, a.siblings), unknownTo(a, b.siblings), siblings))
   siblings.sort(bySiblingDot)
@@ -220,13 +272,16 @@ function withTimes(times: EntryTimes): { times?: EntryTimes } {
 /** Whether `a` knows all that `b` knows, so that merging `b` into `a` would change nothing. */
 export function includes(a: CausalHistory, b: CausalHistory): boolean {
   if (!descends(a.context, b.context)) return false
-  // If `b` knows the dot of a sibling but lacks the sibling, it was superseded, and `a` does not know that.
+  // If `b` knows the dot of a sibling but lacks the sibling, it was superseded, and `a` does not
+  // know that.
   for (const sibling of a.siblings)
     if (covers(b.context, sibling.dot) && !hasSibling(b, sibling.dot)) return false
   return true
 }
 
-/** Whether the record knows no write: nobody has ever written the key, as far as this replica knows. */
+/**
+ * Whether the record knows no write: nobody has ever written the key, as far as this replica knows.
+ */
 export function isEmptyRecord({ context }: CausalHistory): boolean {
   for (const _ in context) return false
   return true
@@ -245,7 +300,8 @@ export function nextDot(record: ObjectRecord, actor: Actor): Dot {
 /**
  * The record after `edits` at `now`. Each new version gets the next dot of `actor`.
  *
- * @param seen the record from which the edits were made. `record` includes it, and may have learnt more since.
+ * @param seen the record from which the edits were made. `record` includes it, and may have learnt
+ *   more since.
  */
 export function applyEdits(
   record: ObjectRecord,
@@ -267,7 +323,8 @@ export function applyEdits(
     const isNamed = ({ dot }: Sibling): boolean => includesDot(edit.supersedes, dot)
     const parents = edited.filter(isNamed)
     const writes = parents.flatMap(writesOf)
-    // The entries of the writes are renewed too: a record that has pruned one could not tell that the write was superseded.
+    // The entries of the writes are renewed too: a record that has pruned one could not tell that
+    // the write was superseded.
     for (const { dot } of kept.filter(isNamed)) touched.add(dot.actor)
     for (const write of writes) if (covers(context, write)) touched.add(write.actor)
     kept = kept.filter((sibling) => !isNamed(sibling))
@@ -294,7 +351,8 @@ export function applyEdits(
     edited = [...edited, withLineage(version, edit, parents, seen)]
   }
 
-  // The edits are concurrent with all that the record has learnt since they were made, so the rules of `merge` apply.
+  // The edits are concurrent with all that the record has learnt since they were made, so the rules
+  // of `merge` apply.
   const made = unknownTo(record, edited)
   const siblings = withoutOrphans([
     ...yieldTo(kept, { context: seen.context, siblings: edited }),
@@ -340,7 +398,8 @@ function withLineage(
   parents: readonly Sibling[],
   seen: ObjectRecord
 ): Sibling {
-  // A derived version does not continue the writes of an outranked object under the same key (seniority.ts).
+  // A derived version does not continue the writes of an outranked object under the same key
+  // (seniority.ts).
   const outranked = outrankedIn(seen)
   const own = parents.filter(({ born }) => born === version.born || !outranked.has(born))
   const lineage =
@@ -365,7 +424,8 @@ function dotKey(dot: Dot): string {
 
 /** The version that the content becomes with this dot. */
 export function versionOf(content: Content, dot: Dot): Sibling {
-  // The properties are in the order in which wire/record.ts reads them, so that all versions have the same hidden class in V8.
+  // The properties are in the order in which wire/record.ts reads them, so that all versions have
+  // the same hidden class in V8.
   const { kind, born, writtenAt, state } = content
   const version = Object.assign({ dot, kind, born, writtenAt, state }, content)
   version.dot = dot

@@ -1,6 +1,7 @@
-// The revision of an ordered object: its version number, which clients get as the single counter in their context. It grows with the index
-// of the Raft log, and is odd while the object does not exist. A deleted ordered object leaves no tombstone, so this is how a put's context
-// tells whether its client saw an object that has since been deleted.
+// The revision of an ordered object: its version number, which clients get as the single counter in
+// their context. It grows with the index of the Raft log, and is odd while the object does not
+// exist. A deleted ordered object leaves no tombstone, so this is how a put's context tells whether
+// its client saw an object that has since been deleted.
 import type { VersionVector } from './version.ts'
 
 export function revisionAt(index: number, exists: boolean): number {

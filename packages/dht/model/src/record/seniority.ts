@@ -1,11 +1,14 @@
-// Decides which object a key belongs to, if several were created under it without knowing of each other. Each has its own incarnation id (`born`).
+// Decides which object a key belongs to, if several were created under it without knowing of each
+// other. Each has its own incarnation id (`born`).
 //
-// On an open network, a replica that holds an object with code, and then receives another incarnation, votes for the one that it held. Of two incarnations,
-// the one with fewer votes is outranked. No clock is involved, and a home that brings a rival along is outvoted by the other homes.
-// Votes for a predecessor (predecessors.ts) do not count against the object that its owner has created in its place.
+// On an open network, a replica that holds an object with code, and then receives another
+// incarnation, votes for the one that it held. Of two incarnations, the one with fewer votes is
+// outranked. No clock is involved, and a home that brings a rival along is outvoted by the other
+// homes. Votes for a predecessor (predecessors.ts) do not count against the object that its owner
+// has created in its place.
 //
-// Like a receipt (receipts.ts), a vote is an entry of the version vector under an actor that writes no
-// versions. So it is stored, repaired and handed over with the record.
+// Like a receipt (receipts.ts), a vote is an entry of the version vector under an actor that writes
+// no versions. So it is stored, repaired and handed over with the record.
 //
 //   actor = PREFIX · hash of both incarnations (8 digits) · hash of the voter (4 digits)
 //
@@ -39,7 +42,10 @@ interface Tally {
 
 const NOBODY: ReadonlySet<string> = new Set()
 
-/** Counting takes a hash for each pair of incarnations, and a request needs the result several times. */
+/**
+ * Counting takes a hash for each pair of incarnations, and a request needs the result several
+ * times.
+ */
 const counted = new WeakMap<Contest, readonly Tally[]>()
 
 export function hasSeveralIncarnations({ siblings }: Contest): boolean {
@@ -81,7 +87,10 @@ function count({ context, siblings }: Contest): Tally[] {
   )
 }
 
-/** The incarnations that have lost against another one in the record. The winner may be deleted or expired. */
+/**
+ * The incarnations that have lost against another one in the record. The winner may be deleted or
+ * expired.
+ */
 export function outrankedIn(record: Contest): ReadonlySet<string> {
   if (!hasSeveralIncarnations(record)) return NOBODY
   const losers = new Set(talliesOf(record).flatMap(({ junior, isWon }) => (isWon ? junior : [])))
@@ -89,7 +98,10 @@ export function outrankedIn(record: Contest): ReadonlySet<string> {
   return record.siblings.every(({ born }) => losers.has(born)) ? NOBODY : losers
 }
 
-/** The record without its outranked versions. It is only for reading: merged into a copy, it would remove them. */
+/**
+ * The record without its outranked versions. It is only for reading: merged into a copy, it would
+ * remove them.
+ */
 export function withoutOutranked<Record extends Contest>(record: Record): Record {
   const outranked = outrankedIn(record)
   if (outranked.size === 0) return record
@@ -115,8 +127,8 @@ export function isContested(record: Contest, n: number): boolean {
 }
 
 /**
- * The merged record, with the votes of a replica whose copy was `held`. A majority of the `n` homes is final, so that a rival's holders cannot overturn it
- * by becoming homes later.
+ * The merged record, with the votes of a replica whose copy was `held`. A majority of the `n` homes
+ * is final, so that a rival's holders cannot overturn it by becoming homes later.
  */
 export function withVotes<Record extends Contest>(
   merged: Record,

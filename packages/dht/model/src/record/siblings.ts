@@ -1,5 +1,6 @@
-// A record's versions as readers and events see them, after the rules of reconcile.ts. The record itself keeps every concurrent version as it was written,
-// because a later write may know only some of them. If `merge` removed the others, its result would depend on the order of merging.
+// A record's versions as readers and events see them, after the rules of reconcile.ts. The record
+// itself keeps every concurrent version as it was written, because a later write may know only some
+// of them. If `merge` removed the others, its result would depend on the order of merging.
 import type { Quorum } from '../quorum.ts'
 import { areRelated } from './history.ts'
 import { clientTimeOf, isRemnant } from './lineage.ts'
@@ -32,8 +33,9 @@ export function reconciledSiblings({
 }
 
 /**
- * The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides, unless it is outranked, a remnant, or the
- * tombstone of an object with code that has survived its deletion.
+ * The (N, R, W) that the object chose, if it did. With several versions, the last one by dot
+ * decides, unless it is outranked, a remnant, or the tombstone of an object with code that has
+ * survived its deletion.
  */
 export function ownQuorum(record: ObjectRecord): Quorum | undefined {
   const versions = reconciledSiblings(withoutOutranked(record))
@@ -45,7 +47,10 @@ export function ownQuorum(record: ObjectRecord): Quorum | undefined {
   return versions.findLast((version) => !isRemnant(version) && !isSurvived(version))?.quorum
 }
 
-/** The versions that are neither deleted nor expired at `now`: remnants first, and the latest write last. */
+/**
+ * The versions that are neither deleted nor expired at `now`: remnants first, and the latest write
+ * last.
+ */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   const live = reconciledSiblings(record).filter((version) => isLive(version, now))
   return live.length < 2 ? live : live.sort(byWriteTime)
@@ -70,7 +75,10 @@ function isLive({ kind, expiresAt }: Sibling, now: number): boolean {
   return kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
 }
 
-/** The versions that answer a get: the live ones without replaced code, and with one for all that count as one. */
+/**
+ * The versions that answer a get: the live ones without replaced code, and with one for all that
+ * count as one.
+ */
 export function visibleSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   if (record.siblings.length < 2) return liveSiblings(record, now)
   return distinctSiblings(dividedAt(record, now).current)
@@ -81,7 +89,10 @@ export function activeSiblings(record: ObjectRecord, now: number): readonly Sibl
   return visibleSiblings(withoutOutranked(record), now)
 }
 
-/** The versions for an export, which has no histories and no tombstones: the visible ones, and those that await their code. */
+/**
+ * The versions for an export, which has no histories and no tombstones: the visible ones, and those
+ * that await their code.
+ */
 export function exportedSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   if (record.siblings.length < 2) return liveSiblings(record, now)
   const { current, replaced } = dividedAt(record, now)
@@ -98,9 +109,9 @@ export interface Replaced {
 }
 
 /**
- * Divides the live versions into those whose code may run, and those whose code a deploy has replaced. A
- * version is in neither list if its owner's latest deploy is only in a tombstone without code: it has gone
- * with its object.
+ * Divides the live versions into those whose code may run, and those whose code a deploy has
+ * replaced. A version is in neither list if its owner's latest deploy is only in a tombstone
+ * without code: it has gone with its object.
  */
 export function divideByCode(
   record: ObjectRecord,
@@ -131,8 +142,8 @@ function dividedAt(record: ObjectRecord, now: number): ReturnType<typeof divideB
 }
 
 /**
- * When the last version of the object was deleted or expires, in milliseconds since 1970. From then on a reader sees nothing. Undefined if
- * a version never expires, or if there are no versions.
+ * When the last version of the object was deleted or expires, in milliseconds since 1970. From then
+ * on a reader sees nothing. Undefined if a version never expires, or if there are no versions.
  */
 export function endOfLife(record: ObjectRecord): number | undefined {
   let latest: number | undefined
@@ -157,8 +168,9 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
 }
 
 /**
- * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code and owner are in one
- * group: with different code, it is not clear whose onMerge should run.
+ * The groups of versions that the object's onMerge may merge, each with at least two versions. Only
+ * versions with the same code and owner are in one group: with different code, it is not clear
+ * whose onMerge should run.
  */
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []
@@ -171,8 +183,9 @@ export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Si
 }
 
 /**
- * Whether the record has versions at `now` that should be upgraded, or stored as one. Equal versions need not be. So if two coordinators merge the same
- * versions, their equal results are not merged again.
+ * Whether the record has versions at `now` that should be upgraded, or stored as one. Equal
+ * versions need not be. So if two coordinators merge the same versions, their equal results are not
+ * merged again.
  */
 export function needsMerge(record: ObjectRecord, now: number): boolean {
   if (record.siblings.length < 2) return false

@@ -1,11 +1,15 @@
-// On disk and in messages, a record can omit the source code of its object and name it by its hash. This file removes and restores those
-// sources. The cores only see complete records: the source is put back when a record is read from the disk
-// (interfaces/library/src/driver/disk/sources.ts) or arrives from a peer (dht/request-path/src/source-exchange.ts).
+// On disk and in messages, a record can omit the source code of its object and name it by its hash.
+// This file removes and restores those sources. The cores only see complete records: the source is
+// put back when a record is read from the disk (interfaces/library/src/driver/disk/sources.ts) or
+// arrives from a peer (dht/request-path/src/source-exchange.ts).
 import { LruMap } from '../collections/lru-map.ts'
 import type { Code } from './code.ts'
 import type { ObjectRecord } from './record.ts'
 
-/** Shorter code stays in its record, where it takes little more than a reference and its bookkeeping would. */
+/**
+ * Shorter code stays in its record, where it takes little more than a reference and its bookkeeping
+ * would.
+ */
 export const SHARED_CODE_CHARACTERS = 512
 
 /** The record without the sources that `isShared` selects. */

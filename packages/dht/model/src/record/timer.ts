@@ -1,12 +1,14 @@
-// A timer of an object: when its handler onTimer runs next. Timers belong to a version, like its state, and are replicated and superseded
-// with it. Each run of onTimer is called a tick.
+// A timer of an object: when its handler onTimer runs next. Timers belong to a version, like its
+// state, and are replicated and superseded with it. Each run of onTimer is called a tick.
 //
-// Jitter. The first tick of a repeating timer is delayed, by up to a tenth of its interval and at most SPREAD_MS. The key of
-// the object and the name of the timer decide how much. So objects that were put at the same time do not tick at the same time. A timer
-// that runs at every replica is delayed once more, depending on the node, so that the replicas do not tick at the same time either.
+// Jitter. The first tick of a repeating timer is delayed, by up to a tenth of its interval and at
+// most SPREAD_MS. The key of the object and the name of the timer decide how much. So objects that
+// were put at the same time do not tick at the same time. A timer that runs at every replica is
+// delayed once more, depending on the node, so that the replicas do not tick at the same time
+// either.
 //
-// Late ticks. If several ticks were missed, onTimer runs once for all of them. `due` is the time of the first one, and `missed` says how
-// many followed it.
+// Late ticks. If several ticks were missed, onTimer runs once for all of them. `due` is the time of
+// the first one, and `missed` says how many followed it.
 
 import { sha256 } from '../key.ts'
 import { TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
@@ -15,15 +17,18 @@ import { FLAG, flagged, list, optional, PRESENCE, text, utf8, whole } from '../w
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 
 /**
- * Where a timer runs. `primary`: once for the object, at the first of its homes that is up. `replica`: at each home, to change its
- * replica-local state.
+ * Where a timer runs. `primary`: once for the object, at the first of its homes that is up.
+ * `replica`: at each home, to change its replica-local state.
  */
 export type TimerPlace = 'primary' | 'replica'
 
 export interface Timer extends Extensible {
   /** The name of the timer. */
   readonly name: string
-  /** When it runs next. For a timer at every replica: when its first tick is due. Later ticks are counted from there. */
+  /**
+   * When it runs next. For a timer at every replica: when its first tick is due. Later ticks are
+   * counted from there.
+   */
   readonly due: Millis
   /** The interval between ticks in milliseconds. Absent if the timer runs only once. */
   readonly every?: Millis
@@ -31,9 +36,14 @@ export interface Timer extends Extensible {
   readonly on: TimerPlace
   /** How often its tick has failed in a row. `due` is then the time of the retry. */
   readonly failures?: number
-  /** With the `failures` of a repeating timer: when the tick that fails was due. The schedule continues from there. */
+  /**
+   * With the `failures` of a repeating timer: when the tick that fails was due. The schedule
+   * continues from there.
+   */
   readonly scheduled?: Millis
-  /** This is the default timer of an object whose code has `onTimer`, and never names `setTimer`. */
+  /**
+   * This is the default timer of an object whose code has `onTimer`, and never names `setTimer`.
+   */
   readonly given?: true
 }
 
@@ -52,7 +62,10 @@ export function sameTimers(a: readonly Timer[] = [], b: readonly Timer[] = []): 
   return a.length === b.length && a.every(isInBoth)
 }
 
-/** Why a tick has failed. The version keeps it, because the node that ran the tick may be a stranger's. */
+/**
+ * Why a tick has failed. The version keeps it, because the node that ran the tick may be a
+ * stranger's.
+ */
 export interface TimerFailure {
   /** The name of the timer. */
   readonly timer: string
@@ -107,7 +120,8 @@ export function missedBy(due: Millis, every: Millis | undefined, now: Millis): n
 
 /**
  * When the next tick of a timer is due at this node, for a timer that runs at every replica.
- * @param id the node's id and the object's key, with a line feed between them. It decides the jitter
+ * @param id the node's id and the object's key, with a line feed between them. It decides the
+ *   jitter
  * @param done when the last tick that this node has run was due; undefined if it has run none
  * @returns undefined if there is no further tick
  */

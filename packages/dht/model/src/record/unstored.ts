@@ -1,4 +1,5 @@
-// Changes that a merge makes to a version in memory, before the write that stores them has a dot. The history (history.ts) names them UNSTORED until then.
+// Changes that a merge makes to a version in memory, before the write that stores them has a dot.
+// The history (history.ts) names them UNSTORED until then.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
 import { historyOf, type TimerHistory } from './history.ts'
@@ -7,7 +8,10 @@ import type { Timer } from './timer.ts'
 
 type Timers = readonly Timer[] | undefined
 
-/** The merged version with the timers that onMerge has left. Those in `names` count as set or cleared by a client. */
+/**
+ * The merged version with the timers that onMerge has left. Those in `names` count as set or
+ * cleared by a client.
+ */
 export function withTimersOfMerge(
   merged: Sibling,
   timers: Timers,
@@ -20,7 +24,10 @@ export function withTimersOfMerge(
   return { ...rest, ...defined({ timers }), history: { ...history, timers: [...set, ...others] } }
 }
 
-/** The merged version with the lifetime that its state asks for. @param expiresAt undefined if it never expires */
+/**
+ * The merged version with the lifetime that its state asks for.
+ * @param expiresAt undefined if it never expires
+ */
 export function withLifetimeOfMerge(merged: Sibling, expiresAt: number | undefined): Sibling {
   if (expiresAt === merged.expiresAt) return merged
   const { expiresAt: _, ...rest } = merged

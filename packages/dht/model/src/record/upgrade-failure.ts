@@ -1,5 +1,5 @@
-// Why a version that was written concurrently with a deploy could not be upgraded to the new code. The version keeps the reason, for an inspection, and so
-// that the same code does not try again.
+// Why a version that was written concurrently with a deploy could not be upgraded to the new code.
+// The version keeps the reason, for an inspection, and so that the same code does not try again.
 import { flagged, hex, optional, struct, text } from '../wire/codecs.ts'
 
 export interface UpgradeFailure {
@@ -45,7 +45,10 @@ export function failedUpgradeOf(version: Version): UpgradeFailure | undefined {
   return awaitedCodeOf(version) === undefined || failure?.code === NOT_TRIED ? undefined : failure
 }
 
-/** The version, naming the code that has replaced its own. It then needs no history to be recognised as replaced. */
+/**
+ * The version, naming the code that has replaced its own. It then needs no history to be recognised
+ * as replaced.
+ */
 export function awaiting<V extends Version>(version: V, { code }: Version): V {
   if (version.code === undefined || code === undefined || awaitedCodeOf(version) === code.hash)
     return version

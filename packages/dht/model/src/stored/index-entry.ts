@@ -1,13 +1,16 @@
-// The stored format of the index of copies. For each object that a node holds, its database has one small entry, ordered by the hash of the
-// key (its position). So the node can list its copies in a part of the key space without reading the records.
+// The stored format of the index of copies. For each object that a node holds, its database has one
+// small entry, ordered by the hash of the key (its position). So the node can list its copies in a
+// part of the key space without reading the records.
 //
 //   stored key     n (1 byte) · first 8 bytes of the position · the bytes of the object's key
-//   stored value   digest (8 bytes) · epoch (4 bytes) · when the last version was deleted or expires, in seconds (4 bytes), or 0
-//                  · 1 if versions wait for the object's onMerge, 2 if nothing merges them (1 byte) · for each owner: its hash (8 bytes),
-//                  and the bytes it holds (4 bytes) · `shrinkAt` (8 bytes) and 0 (4 bytes), unless it equals the time of the deletion or expiry
+//   stored value   digest (8 bytes) · epoch (4 bytes) · when the last version was deleted or
+//                  expires, in seconds (4 bytes), or 0 · 1 if versions wait for the object's
+//                  onMerge, 2 if nothing merges them (1 byte) · for each owner: its hash (8 bytes),
+//                  and the bytes it holds (4 bytes) · `shrinkAt` (8 bytes) and 0 (4 bytes), unless
+//                  it equals the time of the deletion or expiry
 //
-// `n`, the object's number of replicas, comes first. Objects with different N are on different sets of nodes, so anti-entropy compares them
-// separately.
+// `n`, the object's number of replicas, comes first. Objects with different N are on different sets
+// of nodes, so anti-entropy compares them separately.
 
 import { type Key, keyBytes, keyFromBytes } from '../key.ts'
 import { LAST_SECOND } from '../limits.ts'
@@ -16,14 +19,22 @@ import type { OwnerBytes } from './owner-bytes.ts'
 
 /** What the index knows about a copy. */
 export interface IndexMark {
-  /** How many homes the object has: its own choice, or the default of the node that wrote the entry. */
+  /**
+   * How many homes the object has: its own choice, or the default of the node that wrote the entry.
+   */
   readonly n: number
   readonly digest: Bits64
   /** The epoch of the copy; see record/version.ts. */
   readonly epoch: number
-  /** When the last version was deleted or expires, in seconds since 1970; 0 if a version never expires. */
+  /**
+   * When the last version was deleted or expires, in seconds since 1970; 0 if a version never
+   * expires.
+   */
   readonly goneAt: number
-  /** When the first version can shrink to a tombstone (record/expiry.ts), in seconds since 1970; 0 if none ever can. Default: `goneAt`. */
+  /**
+   * When the first version can shrink to a tombstone (record/expiry.ts), in seconds since 1970; 0
+   * if none ever can. Default: `goneAt`.
+   */
   readonly shrinkAt?: number
   /** The copy has concurrent versions that onMerge should merge; see `needsMerge`. */
   readonly apart?: true

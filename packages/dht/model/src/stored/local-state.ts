@@ -1,5 +1,6 @@
-// The stored format of replica-local state (`local` in handlers), which is not replicated. It includes the object's incarnation, an id that
-// changes when the object is deleted and created again, and which runs of timers (ticks) this replica has done.
+// The stored format of replica-local state (`local` in handlers), which is not replicated. It
+// includes the object's incarnation, an id that changes when the object is deleted and created
+// again, and which runs of timers (ticks) this replica has done.
 //
 //   incarnation (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
 //   was due (8 bytes) · the encoded state, or nothing if no handler has set one
@@ -25,7 +26,10 @@ export function packLocal(
   return Buffer.concat(local === null ? parts : [...parts, local])
 }
 
-/** The state, or null if it does not belong to one of these incarnations. Siblings that were created concurrently have different ones. */
+/**
+ * The state, or null if it does not belong to one of these incarnations. Siblings that were created
+ * concurrently have different ones.
+ */
 export function unpackLocal(
   incarnations: readonly string[],
   packed: Uint8Array | null
@@ -35,7 +39,10 @@ export function unpackLocal(
   return end < packed.length ? packed.subarray(end) : null
 }
 
-/** The ticks that have run, if they belong to one of these incarnations. Rivals share theirs, so those stay with whichever rival remains. */
+/**
+ * The ticks that have run, if they belong to one of these incarnations. Rivals share theirs, so
+ * those stay with whichever rival remains.
+ */
 export function unpackTicks(incarnations: readonly string[], packed: Uint8Array | null): Ticks {
   if (packed === null) return NO_TICKS
   const { ticks, end } = readTicks(packed)
@@ -46,17 +53,24 @@ export function unpackTicks(incarnations: readonly string[], packed: Uint8Array 
     : NO_TICKS
 }
 
-/** While a key has rivals, the state is a table: [RIVALS_MARK, { incarnation: its encoded state }]. */
+/**
+ * While a key has rivals, the state is a table: [RIVALS_MARK, { incarnation: its encoded state }].
+ */
 export const RIVALS_MARK = '\0 the local states of rivals'
 
-/** The bytes that every encoded table begins with: those of an empty table, without its last byte. */
+/**
+ * The bytes that every encoded table begins with: those of an empty table, without its last byte.
+ */
 const TABLE_START = encodeValue([RIVALS_MARK, {}]).subarray(0, -1)
 
 export function isTableOfRivals(state: EncodedValue): boolean {
   return Buffer.compare(state.subarray(0, TABLE_START.length), TABLE_START) === 0
 }
 
-/** Removes the state; returns `packed` itself if it has none. The ticks stay, because the index of timers depends on them. */
+/**
+ * Removes the state; returns `packed` itself if it has none. The ticks stay, because the index of
+ * timers depends on them.
+ */
 export function withoutState(packed: Uint8Array): Uint8Array {
   const { end } = readTicks(packed)
   return end < packed.length ? packed.subarray(0, end) : packed

@@ -1,7 +1,8 @@
-// Storage accounting: how much disk space a copy takes, and who is charged for it. Each version is charged to its owner, the node through
-// which it was put. Replica-local state is charged to the owner of the latest version. An owner is written as a short hash (its mark)
-// instead of a name, so that the entries of the index stay small. The guests of all of a user's owned keys count as another owner, so that
-// they cannot use up that user's storage.
+// Storage accounting: how much disk space a copy takes, and who is charged for it. Each version is
+// charged to its owner, the node through which it was put. Replica-local state is charged to the
+// owner of the latest version. An owner is written as a short hash (its mark) instead of a name, so
+// that the entries of the index stay small. The guests of all of a user's owned keys count as
+// another owner, so that they cannot use up that user's storage.
 import { memoize } from '../collections/memoize.ts'
 import { hashBits } from '../positions.ts'
 import { siblingBytes } from '../record/capacity.ts'
@@ -19,21 +20,28 @@ export interface OwnerBytes {
 /** The mark for versions without an owner. */
 export const NO_OWNER: OwnerMark = 0
 
-/** 52 bits of a hash of the name. To get the same mark as another owner, an attacker would have to try about 10^15 names. */
+/**
+ * 52 bits of a hash of the name. To get the same mark as another owner, an attacker would have to
+ * try about 10^15 names.
+ */
 export function ownerMark(owner: string | undefined): OwnerMark {
   return owner === undefined ? NO_OWNER : markOf(owner)
 }
 
-/** A write asks several times for the marks of the old and the new owner, which are usually among a few nodes. */
+/**
+ * A write asks several times for the marks of the old and the new owner, which are usually among a
+ * few nodes.
+ */
 const markOf = memoize(256, (owner: string): OwnerMark => {
   const { high, low } = hashBits(owner)
   return high * 2 ** 20 + (low >>> 12)
 })
 
 /**
- * The bytes of merge metadata that a version may have free of charge, as its key and its vector are. That metadata grows even if the state shrinks,
- * and a full node must accept such a write. An honest node's history takes up to 2 KiB, and the other fields usually under 100 bytes.
- * A stranger may write more, and is charged for the rest.
+ * The bytes of merge metadata that a version may have free of charge, as its key and its vector
+ * are. That metadata grows even if the state shrinks, and a full node must accept such a write. An
+ * honest node's history takes up to 2 KiB, and the other fields usually under 100 bytes. A stranger
+ * may write more, and is charged for the rest.
  */
 const FREE_METADATA_BYTES = 3_072
 

@@ -1,5 +1,6 @@
-// The index of timers: for each copy with timers, the database has one entry, in the order of the time at which the next timer is due. So a
-// node finds the next timers without reading the records, and keeps only these in memory.
+// The index of timers: for each copy with timers, the database has one entry, in the order of the
+// time at which the next timer is due. So a node finds the next timers without reading the records,
+// and keeps only these in memory.
 //
 //   stored key: time in milliseconds (8 bytes) · the bytes of the object's key
 import { compareKeys, type Key, keyBytes, keyFromBytes } from '../key.ts'

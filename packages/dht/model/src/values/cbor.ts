@@ -1,7 +1,9 @@
-// The constants and number formats of CBOR (RFC 8949), as nodes write it. The codecs in this folder and the sandbox's translators share them.
+// The constants and number formats of CBOR (RFC 8949), as nodes write it. The codecs in this folder
+// and the sandbox's translators share them.
 //
-// Each item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
-// length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
+// Each item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits
+// are its argument (a number or a length) if that is below 24; 24, 25, 26 and 27 say that the
+// argument follows in 1, 2, 4 or 8 bytes.
 
 export const MAJOR = {
   unsigned: 0,
@@ -25,7 +27,10 @@ export const SIMPLE = {
 
 export const CBOR_TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259 } as const
 
-/** The milliseconds of a Date. The fraction is converted by itself: multiplying the whole number could be a millisecond off for the most distant dates. */
+/**
+ * The milliseconds of a Date. The fraction is converted by itself: multiplying the whole number
+ * could be a millisecond off for the most distant dates.
+ */
 export function timeAt(seconds: number): number {
   const whole = Math.floor(seconds)
   return whole * 1000 + Math.round((seconds - whole) * 1000)
@@ -34,8 +39,8 @@ export function timeAt(seconds: number): number {
 const FLOAT = new DataView(new ArrayBuffer(4))
 
 /**
- * A single float other than NaN as a half float, or undefined if that cannot hold it. Of the subnormal ones,
- * only powers of two are written this way, and stored checksums depend on that.
+ * A single float other than NaN as a half float, or undefined if that cannot hold it. Of the
+ * subnormal ones, only powers of two are written this way, and stored checksums depend on that.
  */
 export function halfBits(single: number): number | undefined {
   FLOAT.setFloat32(0, single)

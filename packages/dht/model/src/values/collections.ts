@@ -1,9 +1,10 @@
 // Builds the Maps and Sets of values that are read from JSON or CBOR.
 //
-// V8 hashes numbers without a seed, and bigints by their lowest 64 bits. So anybody can choose keys that collide, and a Map or a Set of them
-// takes quadratic time to build: a second for 12,000 IPv6 prefixes. A node only passes most values on, and never looks a key up. It therefore
-// boxes such keys, as in `Object(5n)`, because the hash of an object is random. Boxes survive the way to another thread, and the encoders
-// remove them. They must never reach a program that uses Halley.
+// V8 hashes numbers without a seed, and bigints by their lowest 64 bits. So anybody can choose keys
+// that collide, and a Map or a Set of them takes quadratic time to build: a second for 12,000 IPv6
+// prefixes. A node only passes most values on, and never looks a key up. It therefore boxes such
+// keys, as in `Object(5n)`, because the hash of an object is random. Boxes survive the way to
+// another thread, and the encoders remove them. They must never reach a program that uses Halley.
 
 export type Value =
   | null

@@ -1,7 +1,9 @@
-// Converts a CBOR-encoded value to JSON text without building the JavaScript value in between. A megabyte may hold a million objects, and building,
-// converting and garbage-collecting them would block the thread for half a second.
+// Converts a CBOR-encoded value to JSON text without building the JavaScript value in between. A
+// megabyte may hold a million objects, and building, converting and garbage-collecting them would
+// block the thread for half a second.
 //
-// The text is that of `toJson` or `toPlainJson` (json.ts), except that a Map which becomes an object keeps the order of its integer keys.
+// The text is that of `toJson` or `toPlainJson` (json.ts), except that a Map which becomes an
+// object keeps the order of its integer keys.
 
 import { VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, MAJOR, SIMPLE, timeAt } from './cbor.ts'
@@ -18,7 +20,8 @@ export interface WrittenJson {
 
 /**
  * @param hasTypes whether dates, maps and sets get their forms, as in `toJson`
- * @returns undefined for bytes that nodes do not write, which `decodeValue` reads or refuses. Repeated keys are not noticed
+ * @returns undefined for bytes that nodes do not write, which `decodeValue` reads or refuses.
+ *   Repeated keys are not noticed
  */
 export function encodedToJson(bytes: EncodedValue, hasTypes: boolean): WrittenJson | undefined {
   try {
@@ -65,14 +68,21 @@ const OPENING = {
   set: new Literal('{"$object":["Set",')
 }
 
-/** Spare bytes in the output buffer: more than any value writes, apart from its text, its bytes and its items. */
+/**
+ * Spare bytes in the output buffer: more than any value writes, apart from its text, its bytes and
+ * its items.
+ */
 const MARGIN = 128
 
-/** The output buffer, which is appended to the text when it is full. One value is written at a time. */
+/**
+ * The output buffer, which is appended to the text when it is full. One value is written at a time.
+ */
 const OUT = Buffer.allocUnsafeSlow(65_536)
 const OUT_WORDS = new DataView(OUT.buffer)
 
-/** Up to this length, a loop copies text faster than native code. Longer text bypasses the buffer. */
+/**
+ * Up to this length, a loop copies text faster than native code. Longer text bypasses the buffer.
+ */
 const SHORT = 256
 
 class Writer {
@@ -237,7 +247,10 @@ class Writer {
     this.#close(QUOTE)
   }
 
-  /** `toISOString` takes ten times as long. The calendar is computed in eras of 400 years, with years that begin in March. */
+  /**
+   * `toISOString` takes ten times as long. The calendar is computed in eras of 400 years, with
+   * years that begin in March.
+   */
   #date(): void {
     const time = new Date(timeAt(this.#number())).getTime()
     if (Number.isNaN(time)) throw UNUSUAL
@@ -264,7 +277,10 @@ class Writer {
 
   // ── maps in plain JSON ──
 
-  /** AS_OBJECT or AS_PAIRS, found by looking ahead. The shapes of the Maps inside are noted on the way, so that the time stays linear. */
+  /**
+   * AS_OBJECT or AS_PAIRS, found by looking ahead. The shapes of the Maps inside are noted on the
+   * way, so that the time stays linear.
+   */
   #shapeOfMap(depth: number): number {
     const start = this.#at
     this.#shapes ??= new Uint8Array(this.#bytes.length)
@@ -380,7 +396,10 @@ class Writer {
     return value
   }
 
-  /** Peeks at the next item: its text if it has 6 to 9 bytes, as reserved names do (`$bytes`, `__proto__`), and begins with this character. Otherwise ''. */
+  /**
+   * Peeks at the next item: its text if it has 6 to 9 bytes, as reserved names do (`$bytes`,
+   * `__proto__`), and begins with this character. Otherwise ''.
+   */
   #nameThatBegins(character: number): string {
     const length = (this.#bytes[this.#at] as number) - (MAJOR.text << 5)
     const mayBeReserved = length >= 6 && length <= 9 && this.#bytes[this.#at + 1] === character

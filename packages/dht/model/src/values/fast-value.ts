@@ -1,9 +1,11 @@
-// The encoder of values, and a fast decoder (CBOR, RFC 8949). An object with two properties takes 0.2 µs each
-// way, whereas cborg needs 2.6 µs to encode it and 0.8 µs to decode it. A value may have a million parts, and
-// the node serves nobody else meanwhile, so little is allocated here but the result.
+// The encoder of values, and a fast decoder (CBOR, RFC 8949). An object with two properties takes
+// 0.2 µs each way, whereas cborg needs 2.6 µs to encode it and 0.8 µs to decode it. A value may
+// have a million parts, and the node serves nobody else meanwhile, so little is allocated here but
+// the result.
 //
-// Stored checksums and receipts cover the encoded bytes, so those must never change. value.ts explains what
-// is wrong with an invalid value, and decodes the forms of CBOR that nodes do not write.
+// Stored checksums and receipts cover the encoded bytes, so those must never change. value.ts
+// explains what is wrong with an invalid value, and decodes the forms of CBOR that nodes do not
+// write.
 
 import { VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, halfBits, halfFloat, MAJOR, SIMPLE, timeAt } from './cbor.ts'
@@ -250,12 +252,17 @@ const UNSUPPORTED = Symbol('other')
 const NOTHING = new Uint8Array(0)
 let source: Uint8Array = NOTHING
 let sourceBuffer: Buffer | undefined
-/** Shared by the empty byte arrays of a value, which halves their memory. There may be a million. */
+/**
+ * Shared by the empty byte arrays of a value, which halves their memory. There may be a million.
+ */
 let emptyBuffer: ArrayBuffer | undefined
 let readAt = 0
 let buildCollection = plainCollection
 
-/** The decoded value, which shares no memory with `bytes`. Undefined if the general decoder has to read them, or if they are malformed. */
+/**
+ * The decoded value, which shares no memory with `bytes`. Undefined if the general decoder has to
+ * read them, or if they are malformed.
+ */
 export function decodeFast(bytes: Uint8Array, build = plainCollection): Value | undefined {
   if (bytes[0]! >> 5 === MAJOR.bytes) return decodeBytes(bytes)
   source = bytes
@@ -278,8 +285,8 @@ function decodeBytes(bytes: Uint8Array): Uint8Array | undefined {
   return bytes.length === head + length ? new Uint8Array(bytes.subarray(head)) : undefined
 }
 
-// If the bytes end too early, `source[readAt]` is undefined. Then the result is UNSUPPORTED, or `readAt` lies past the end, which
-// `decodeFast` notices.
+// If the bytes end too early, `source[readAt]` is undefined. Then the result is UNSUPPORTED, or
+// `readAt` lies past the end, which `decodeFast` notices.
 function read(level: number): Value | typeof UNSUPPORTED {
   const first = source[readAt++] as number
   const major = first >> 5
@@ -396,7 +403,8 @@ function readText(length: number): string {
   return text
 }
 
-// A cache of short texts. The names of properties recur constantly, and finding one in the cache takes half the time of decoding it.
+// A cache of short texts. The names of properties recur constantly, and finding one in the cache
+// takes half the time of decoding it.
 const CACHE_SLOTS = 256
 const textCache: string[] = Array(CACHE_SLOTS).fill('')
 

@@ -1,5 +1,6 @@
-// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (cbor.ts explains them). Indexes use this: most calls do
-// not change the indexed fields, and comparing their bytes shows that cheaply.
+// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items
+// (cbor.ts explains them). Indexes use this: most calls do not change the indexed fields, and
+// comparing their bytes shows that cheaply.
 import { areSameRuns } from '../wire/bytes.ts'
 import { headOf, MAJOR } from './cbor.ts'
 import { decodeBoxed, type EncodedValue, encodeValue, type Value } from './value.ts'
@@ -96,7 +97,10 @@ function afterHead(bytes: Uint8Array, at: number): number {
   return at + 1 + (additional < 24 ? 0 : 1 << (additional - 24))
 }
 
-/** Where the item that begins at `start` ends, with all that it contains. Malformed bytes end the search at the end of the state. */
+/**
+ * Where the item that begins at `start` ends, with all that it contains. Malformed bytes end the
+ * search at the end of the state.
+ */
 function afterItem(bytes: Uint8Array, start: number): number {
   let at = start
   for (let items = 1; items > 0 && at < bytes.length; items--) {

@@ -1,15 +1,18 @@
-// The JSON format of values, for HTTP and the command line. Values that JSON lacks are written as an object with one property:
+// The JSON format of values, for HTTP and the command line. Values that JSON lacks are written as
+// an object with one property:
 //
 //   bytes {"$bytes": "aGk="} (in base64)     big integers {"$bigint": "5"}     NaN, infinity and -0 {"$number": "NaN"}
 //
-// If an object of a user happens to look like this, it is wrapped once more: {"$object": {"$bytes": "…"}}.
+// If an object of a user happens to look like this, it is wrapped once more: {"$object": {"$bytes":
+// "…"}}.
 //
-// Other names, such as `$date`, are plain data in stored exports and in requests. So the remaining types use an
-// array in `$object`, which those never contain:
+// Other names, such as `$date`, are plain data in stored exports and in requests. So the remaining
+// types use an array in `$object`, which those never contain:
 //
 //   {"$object": ["Date", "2026-01-31T12:00:00.000Z"]}     {"$object": ["Map", [[key, value], …]]}     {"$object": ["Set", [member, …]]}
 //
-// Nodes (json.ts) and clients share this file, so it uses nothing of Node.js. Each side supplies its own base64, and its own checks of the input.
+// Nodes (json.ts) and clients share this file, so it uses nothing of Node.js. Each side supplies
+// its own base64, and its own checks of the input.
 import { contentOf, type Value } from './collections.ts'
 
 export type BuiltIn = Date | Map<Value, Value> | Set<Value>
@@ -49,7 +52,10 @@ export function isFormName(name: string): boolean {
   return name === '$bigint' || name === '$bytes' || name === '$number' || name === '$object'
 }
 
-/** `object[name] = value` that also works for `__proto__`, where an assignment would change the prototype. */
+/**
+ * `object[name] = value` that also works for `__proto__`, where an assignment would change the
+ * prototype.
+ */
 export function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
   if (name !== '__proto__') object[name] = value
   else
@@ -76,7 +82,10 @@ export interface JsonReader {
 }
 
 export class MalformedForm extends Error {
-  /** Where it is in the value. Each level adds its step while the error passes, so valid values cost nothing. */
+  /**
+   * Where it is in the value. Each level adds its step while the error passes, so valid values cost
+   * nothing.
+   */
   path = ''
 }
 
@@ -128,8 +137,8 @@ function properties(
   reader: JsonReader,
   names = Object.keys(json)
 ): Value {
-  // Copying the whole object is several times faster than adding its properties one by one. Each name
-  // is then an own property, so even an assignment to `__proto__` leaves the prototype alone.
+  // Copying the whole object is several times faster than adding its properties one by one. Each
+  // name is then an own property, so even an assignment to `__proto__` leaves the prototype alone.
   const object = { ...json }
   for (const name of names) {
     const part = object[name]
@@ -163,7 +172,10 @@ function isPair(json: unknown): boolean {
   return Array.isArray(json) && json.length === 2
 }
 
-/** Also accepts an object from another realm, such as a frame of the page, which has an `Object.prototype` of its own. */
+/**
+ * Also accepts an object from another realm, such as a frame of the page, which has an
+ * `Object.prototype` of its own.
+ */
 export function isPlainObject(thing: unknown): thing is Record<string, unknown> {
   if (typeof thing !== 'object' || thing === null) return false
   const prototype = Object.getPrototypeOf(thing)

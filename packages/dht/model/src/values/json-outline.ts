@@ -1,7 +1,9 @@
-// Measures JSON text without parsing it. Parsing takes about 50 bytes of heap for each value, and `{},` is a value in three bytes. So the
-// gateway and the commands count values first, and refuse a text that has more than they could accept.
+// Measures JSON text without parsing it. Parsing takes about 50 bytes of heap for each value, and
+// `{},` is a value in three bytes. So the gateway and the commands count values first, and refuse a
+// text that has more than they could accept.
 //
-// The text need not be valid. The parser decides that later, and builds no more values than were counted.
+// The text need not be valid. The parser decides that later, and builds no more values than were
+// counted.
 
 const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c]
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
@@ -79,7 +81,10 @@ function afterSpaces(text: string, from: number): number {
   return at
 }
 
-/** Where the value of the object's property `name` begins. Undefined if that is not among the first `most` properties. */
+/**
+ * Where the value of the object's property `name` begins. Undefined if that is not among the first
+ * `most` properties.
+ */
 export function startOfProperty(text: string, name: string, most: number): number | undefined {
   for (let [at, left] = [0, most]; left > 0; left--) {
     const start = text.indexOf('"', at)
@@ -94,7 +99,9 @@ export function startOfProperty(text: string, name: string, most: number): numbe
   return undefined
 }
 
-/** The position of the quote that closes the string. An odd number of backslashes escapes a quote. */
+/**
+ * The position of the quote that closes the string. An odd number of backslashes escapes a quote.
+ */
 export function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
     let from = end

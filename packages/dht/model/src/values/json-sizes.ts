@@ -34,7 +34,8 @@ function wrappersIn(text: string): number {
   let wrappers = 0
   for (const [, type] of text.matchAll(FORM)) {
     if (type === undefined) wrappers += 1
-    // The pairs of a Map take no byte either, but fewer than 60 keys are too short to make up for that.
+    // The pairs of a Map take no byte either, but fewer than 60 keys are too short to make up for
+    // that.
     else wrappers += type === 'Map' ? 64 : 3
   }
   return wrappers
@@ -50,7 +51,8 @@ export interface ImportContent {
 }
 
 /**
- * Checks a line of an export, or the body of an import, which may list several of them as `objects`.
+ * Checks a line of an export, or the body of an import, which may list several of them as
+ * `objects`.
  * @returns its large contents, in their order. The rest of the text takes little memory to parse
  * @throws ModelError VALUE_TOO_LARGE
  */

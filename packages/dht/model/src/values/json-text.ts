@@ -1,10 +1,13 @@
-// Reads JSON text without losing anything silently. JSON.parse reads 9007199254740993 as 9007199254740992 and 1e400 as infinity, and if an
-// object has a name twice, it keeps only the last value. Here these are errors, which say what to write instead.
+// Reads JSON text without losing anything silently. JSON.parse reads 9007199254740993 as
+// 9007199254740992 and 1e400 as infinity, and if an object has a name twice, it keeps only the last
+// value. Here these are errors, which say what to write instead.
 //
-//   {"id": 9007199254740993}     … has the number 9007199254740993, which would become 9007199254740992; write {"$bigint": "…"}
+//   {"id": 9007199254740993}     … has the number 9007199254740993, which would become
+//                                9007199254740992; write {"$bigint": "…"}
 //   {"value": 1, "value": 2}     … repeats the name "value"
 //
-// A number with a fraction or an exponent is rounded to the nearest double, as usual, unless the caller asks for `exact` fractions.
+// A number with a fraction or an exponent is rounded to the nearest double, as usual, unless the
+// caller asks for `exact` fractions.
 import { ModelError } from '../errors.ts'
 import { endOfString } from './json-outline.ts'
 
@@ -66,7 +69,9 @@ function isInNumber(code: number): boolean {
 /** Deeper nesting could exhaust the stack. */
 const COUNTED_DEPTH = 100
 
-/** How many properties the parsed JSON has, at all levels. NaN if `checkNames` has to look at them. */
+/**
+ * How many properties the parsed JSON has, at all levels. NaN if `checkNames` has to look at them.
+ */
 function namesIn(json: unknown, depth: number): number {
   if (typeof json !== 'object' || json === null) return 0
   if (depth > COUNTED_DEPTH) return Number.NaN

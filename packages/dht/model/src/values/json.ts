@@ -1,4 +1,5 @@
-// How nodes and commands convert values to and from JSON (json-format.ts). They use the fast base64 of Node.js, and check every form that they read.
+// How nodes and commands convert values to and from JSON (json-format.ts). They use the fast base64
+// of Node.js, and check every form that they read.
 import { ModelError } from '../errors.ts'
 import {
   BoxedBytes,
@@ -39,8 +40,9 @@ export function toJson(value: Value): unknown {
 }
 
 /**
- * Like `toJson`, for readers that do not know the forms of dates, maps and sets. A Date becomes its ISO text, and a Set an array. A Map
- * becomes an object if its keys can be names, and otherwise an array of pairs.
+ * Like `toJson`, for readers that do not know the forms of dates, maps and sets. A Date becomes its
+ * ISO text, and a Set an array. A Map becomes an object if its keys can be names, and otherwise an
+ * array of pairs.
  */
 export function toPlainJson(value: Value): unknown {
   return writeJson(value, PLAIN)
@@ -50,7 +52,8 @@ const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/
 const PADDING = 64
 
 export function base64Of(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  // A Buffer costs as much as converting a dozen bytes here, and a value may have half a million byte arrays.
+  // A Buffer costs as much as converting a dozen bytes here, and a value may have half a million
+  // byte arrays.
   if (end - start > 12)
     return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('base64')
   let text = ''
@@ -91,20 +94,24 @@ function hasNames(map: Map<Value, Value>): boolean {
 
 /**
  * The inverse of `toJson`. The JSON is untrusted.
- * @throws ModelError VALUE_INVALID if a form such as `$bytes` is malformed. `encodeValue` checks the rest.
+ * @throws ModelError VALUE_INVALID if a form such as `$bytes` is malformed. `encodeValue` checks
+ *   the rest.
  */
 export function fromJson(json: unknown): Value {
   return readJson(json, STRICT)
 }
 
-/** Like `fromJson`, in linear time, for a value that the node only inspects or encodes. Its keys may be boxed (collections.ts). */
+/**
+ * Like `fromJson`, in linear time, for a value that the node only inspects or encodes. Its keys may
+ * be boxed (collections.ts).
+ */
 export function boxedFromJson(json: unknown): Value {
   return readJson(json, BOXING)
 }
 
 /**
- * Like `encodeValue(fromJson(json))`, in less memory. Each byte array takes 200 bytes of heap, and a
- * value may have a million, so short ones with the same content are built only once.
+ * Like `encodeValue(fromJson(json))`, in less memory. Each byte array takes 200 bytes of heap, and
+ * a value may have a million, so short ones with the same content are built only once.
  */
 export function encodeJson(json: unknown, what: string, max: number): EncodedValue {
   const short = new Map<unknown, Uint8Array>()

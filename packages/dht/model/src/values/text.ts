@@ -1,4 +1,5 @@
-// Reads text from users: the bytes of a file or a request body, and names that were typed or pasted.
+// Reads text from users: the bytes of a file or a request body, and names that were typed or
+// pasted.
 
 /** Follows the name of a file that `decodeText` has refused. */
 export const NOT_UTF8 = 'is not UTF-8; save it as UTF-8'
@@ -14,7 +15,10 @@ export function decodeUtf8(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Like `decodeUtf8`, but also refuses NUL: UTF-16 without a byte order mark is valid UTF-8 full of NULs. */
+/**
+ * Like `decodeUtf8`, but also refuses NUL: UTF-16 without a byte order mark is valid UTF-8 full of
+ * NULs.
+ */
 export function decodeText(bytes: Uint8Array): string | undefined {
   const text = decodeUtf8(bytes)
   return text?.includes('\0') ? undefined : text
@@ -22,7 +26,10 @@ export function decodeText(bytes: Uint8Array): string | undefined {
 
 const SPACE_OR_QUOTE = /[\s\u200b-\u200f\u2060"'“”„‘’‚«»]/
 
-/** A typed or pasted name, number or address, without spaces and quotes around it or punctuation after it. */
+/**
+ * A typed or pasted name, number or address, without spaces and quotes around it or punctuation
+ * after it.
+ */
 export function trimPasted(text: string): string {
   let start = 0
   let end = text.length

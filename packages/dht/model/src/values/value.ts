@@ -1,10 +1,12 @@
-// Values, and how they are encoded. The state of an object, a payload, a reply and a passive object are values. They have the types of
-// JSON, and also bytes, big integers, dates, maps and sets. The encoded form is CBOR (RFC 8949), with these registered tags:
+// Values, and how they are encoded. The state of an object, a payload, a reply and a passive object
+// are values. They have the types of JSON, and also bytes, big integers, dates, maps and sets. The
+// encoded form is CBOR (RFC 8949), with these registered tags:
 //
 //   1      a Date, as seconds since 1970, with a fraction if it has milliseconds
 //   2, 3   each bigint, so that 5n remains a bigint
 //   258    a Set, as an array in its order
-//   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may have the same bytes
+//   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may
+//          have the same bytes
 
 import { decode, Token, Tokenizer, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
@@ -27,7 +29,8 @@ export type EncodedValue = Uint8Array
 /**
  * Encodes a value. Properties that are `undefined` are left out, as in JSON.
  * @param what the name of the value in an error message, such as "the payload"
- * @throws ModelError VALUE_INVALID if something in it is not a value, VALUE_TOO_LARGE if it takes more than `max` bytes
+ * @throws ModelError VALUE_INVALID if something in it is not a value, VALUE_TOO_LARGE if it takes
+ *   more than `max` bytes
  */
 export function encodeValue(value: unknown, what = 'the value', max = VALUE_BYTES): EncodedValue {
   return withinSize(encodeFast(value) ?? refuse(value, what), what, max)
@@ -44,14 +47,18 @@ export function withinSize(bytes: EncodedValue, what: string, max: number): Enco
 
 /**
  * Decodes a value. The bytes are untrusted.
- * @param max by default there is no limit, because a size is checked where the value is encoded or received, and the limits differ
+ * @param max by default there is no limit, because a size is checked where the value is encoded or
+ *   received, and the limits differ
  * @throws ModelError VALUE_INVALID or VALUE_TOO_LARGE
  */
 export function decodeValue(bytes: EncodedValue, what = 'the value', max = bytes.length): Value {
   return decodeWith(plainCollection, withinSize(bytes, what, max), what)
 }
 
-/** Like `decodeValue`, in linear time, for a value that the node only inspects or encodes again. Its keys may be boxed (collections.ts). */
+/**
+ * Like `decodeValue`, in linear time, for a value that the node only inspects or encodes again. Its
+ * keys may be boxed (collections.ts).
+ */
 export function decodeBoxed(bytes: EncodedValue, what = 'the value', max = bytes.length): Value {
   return decodeWith(boxedCollection, withinSize(bytes, what, max), what)
 }
@@ -70,14 +77,20 @@ export const decodeResult: ResultDecoder = (bytes, what) =>
 export const decodeBoxedResult: ResultDecoder = (bytes, what) =>
   decodeBoxed(bytes, what, PLAIN_VALUE_BYTES)
 
-/** The key of a ResultDecoder among the options of a get, a call, a watch or a join. It is for a caller that only passes results on. */
+/**
+ * The key of a ResultDecoder among the options of a get, a call, a watch or a join. It is for a
+ * caller that only passes results on.
+ */
 export const DECODER = Symbol('decoder')
 
 export function decoderOf(options: object): ResultDecoder {
   return (options as { readonly [DECODER]?: ResultDecoder })[DECODER] ?? decodeResult
 }
 
-/** Marks the options of a query whose caller uses only the value, and so would not see `isProvisional` beside it. */
+/**
+ * Marks the options of a query whose caller uses only the value, and so would not see
+ * `isProvisional` beside it.
+ */
 export const VALUE_ONLY = Symbol('value only')
 
 export function withValueOnly<Options extends object>(options: Options): Options {
@@ -91,7 +104,10 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
   return prototype === Object.prototype || prototype === null
 }
 
-/** The milliseconds since 1970, if the value is a date. The cores cannot ask this themselves, because they must not name `Date`. */
+/**
+ * The milliseconds since 1970, if the value is a date. The cores cannot ask this themselves,
+ * because they must not name `Date`.
+ */
 export function timeOfDate(value: unknown): number | undefined {
   return value instanceof Date ? value.getTime() : undefined
 }
@@ -161,7 +177,10 @@ function check(value: unknown, path: string, depth: number): void {
   }
 }
 
-/** Presents the content of a Map as an array of keys and values, because cborg would hash the keys (collections.ts). */
+/**
+ * Presents the content of a Map as an array of keys and values, because cborg would hash the keys
+ * (collections.ts).
+ */
 function tokensOf(bytes: EncodedValue): Pick<Tokenizer, 'done' | 'next' | 'pos'> {
   // The tokenizer takes slices, and those of a Buffer would share its memory.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -209,7 +228,10 @@ function dateOf(seconds: unknown): Date {
   return new Date(timeAt(seconds))
 }
 
-/** The decoder returns one and the same object for all empty byte strings. As keys they have to differ. */
+/**
+ * The decoder returns one and the same object for all empty byte strings. As keys they have to
+ * differ.
+ */
 function distinct(key: Value): Value {
   return key instanceof Uint8Array && key.length === 0 ? new Uint8Array() : key
 }
@@ -219,7 +241,10 @@ function withoutRepeats(collection: Value | undefined): Value {
   return collection
 }
 
-/** The bytes, copied if they are part of a larger buffer, such as a message or Node's pool. A cache would otherwise keep all of that alive. */
+/**
+ * The bytes, copied if they are part of a larger buffer, such as a message or Node's pool. A cache
+ * would otherwise keep all of that alive.
+ */
 export function unshared(bytes: Uint8Array): Uint8Array {
   return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes)
 }
@@ -229,7 +254,10 @@ function fromBytes(bytes: unknown): bigint {
   return bytes.length === 0 ? 0n : BigInt(`0x${Buffer.from(bytes).toString('hex')}`)
 }
 
-/** Shortens the path in an error message. The path into a cycle repeats its steps, and one repetition is enough to find the cycle. */
+/**
+ * Shortens the path in an error message. The path into a cycle repeats its steps, and one
+ * repetition is enough to find the cycle.
+ */
 function withoutRounds(path: string): string {
   return path.slice(0, 200).replace(/((?:[.[][^.[]*)+?)\1{3}.*/s, '$1…')
 }

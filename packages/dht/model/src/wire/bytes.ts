@@ -1,7 +1,10 @@
-// Copies and searches short runs of bytes. Native code needs a buffer of its own for each array and a view for each part, which take
-// longer to make and to collect than a loop takes to run.
+// Copies and searches short runs of bytes. Native code needs a buffer of its own for each array and
+// a view for each part, which take longer to make and to collect than a loop takes to run.
 
-/** V8 keeps arrays of up to this many bytes in its own heap, until native code or a view asks for their buffer. */
+/**
+ * V8 keeps arrays of up to this many bytes in its own heap, until native code or a view asks for
+ * their buffer.
+ */
 const SHORT_BYTES = 64
 
 /** Copies the bytes from `start` up to `end`. */

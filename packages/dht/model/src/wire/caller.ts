@@ -1,5 +1,6 @@
-// Wire encoding of the caller of a request (request.ts). The comment above each write function lists the fields in order. Optional fields
-// are preceded by a byte of flags, with a bit for each. The caller's byte is full, so its new fields are tagged ones.
+// Wire encoding of the caller of a request (request.ts). The comment above each write function
+// lists the fields in order. Optional fields are preceded by a byte of flags, with a bit for each.
+// The caller's byte is full, so its new fields are tagged ones.
 
 import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS, REPLICAS } from '../limits.ts'
 import { LOGIN } from '../login.ts'
@@ -39,8 +40,8 @@ export const CALLER_FIELDS = new TaggedFields<Caller>({
 })
 
 /**
- * flags (address, coordinates, object, depth, capability, proof, more, attempt) · id · address · coordinates · object · depth · capability
- * · proof · attempt
+ * flags (address, coordinates, object, depth, capability, proof, more, attempt) · id · address ·
+ * coordinates · object · depth · capability · proof · attempt
  *
  * @param hasMore whether the message continues after the caller
  */

@@ -1,5 +1,6 @@
-// Wire encoding of an object's code. Many objects have the same code, so there is a cache: they share one string, and its hash is computed
-// only once. The hash is never sent with the source, so it cannot be wrong.
+// Wire encoding of an object's code. Many objects have the same code, so there is a cache: they
+// share one string, and its hash is computed only once. The hash is never sent with the source, so
+// it cannot be wrong.
 
 import { sha256 } from '../key.ts'
 import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
@@ -16,7 +17,10 @@ const [SIGNATURE, OMITTED, FIELDS] = [1, 2, 4]
 /** A SHA-256. */
 export const HASH = hex(64)
 
-/** flags (signature, omitted, fields) · the source, or its hash if it is omitted · number of handlers · their names · signature · fields */
+/**
+ * flags (signature, omitted, fields) · the source, or its hash if it is omitted · number of
+ * handlers · their names · signature · fields
+ */
 export function writeCode(to: Writer, code: Code): void {
   const { source, hash, handlers, signature, isOmitted } = code
   const hasFields = CODE_FIELDS.hasAny(code)

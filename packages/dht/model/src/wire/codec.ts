@@ -1,8 +1,9 @@
-// Encodes and decodes records, messages, the membership and contexts (packages/dht/model/wire.md). The other files in this folder do the work for each
-// part.
+// Encodes and decodes records, messages, the membership and contexts (packages/dht/model/wire.md).
+// The other files in this folder do the work for each part.
 //
-// The bytes to decode may come from a damaged disk or from hostile peers. So a decoder checks the size first, then every part, and throws a
-// ModelError with the code for what it was decoding. Its result shares no memory with the bytes.
+// The bytes to decode may come from a damaged disk or from hostile peers. So a decoder checks the
+// size first, then every part, and throws a ModelError with the code for what it was decoding. Its
+// result shares no memory with the bytes.
 import { crc32 } from 'node:zlib'
 import { ModelError, type ModelErrorCode } from '../errors.ts'
 import type { Key } from '../key.ts'
@@ -19,8 +20,8 @@ import { readRecord, writeRecord } from './record.ts'
 import { writer } from './writer.ts'
 
 /**
- * The bytes of a record. They share memory with other encoded bytes, so the caller must copy them to keep
- * them.
+ * The bytes of a record. They share memory with other encoded bytes, so the caller must copy them
+ * to keep them.
  */
 export function encodeRecord(record: ObjectRecord): Uint8Array {
   if (lastEncoded?.record === record) return lastEncoded.bytes
@@ -29,7 +30,10 @@ export function encodeRecord(record: ObjectRecord): Uint8Array {
   return lastEncoded.bytes
 }
 
-/** Cache of the last record that was encoded or received in a write. A write sends the same record to several nodes and to the disk. */
+/**
+ * Cache of the last record that was encoded or received in a write. A write sends the same record
+ * to several nodes and to the disk.
+ */
 let lastEncoded: { readonly record: ObjectRecord; readonly bytes: Uint8Array } | undefined
 
 /**
@@ -43,8 +47,8 @@ export function decodeRecord(bytes: Uint8Array, mayOmit = false): ObjectRecord {
 }
 
 /**
- * The bytes of a message. They share memory with other encoded bytes, so the caller must copy them to keep
- * them.
+ * The bytes of a message. They share memory with other encoded bytes, so the caller must copy them
+ * to keep them.
  */
 export function encodeMessage(message: Message): Uint8Array {
   if (message.type !== 'write' && message.type !== 'record') {
@@ -61,13 +65,22 @@ export function encodeMessage(message: Message): Uint8Array {
   return bytes
 }
 
-/** For `writeMessage`. The record is the last part of its message, so the caller can append bytes that are encoded already. */
+/**
+ * For `writeMessage`. The record is the last part of its message, so the caller can append bytes
+ * that are encoded already.
+ */
 function omitRecord(): void {}
 
-/** A record with a larger state is not copied into each message. Every 64 MB of buffers cost a full garbage collection, however briefly they live. */
+/**
+ * A record with a larger state is not copied into each message. Every 64 MB of buffers cost a full
+ * garbage collection, however briefly they live.
+ */
 const COPIED_BYTES = 8_192
 
-/** Like `encodeMessage`, but a large record is returned as a second piece, which messages with the same record share. */
+/**
+ * Like `encodeMessage`, but a large record is returned as a second piece, which messages with the
+ * same record share.
+ */
 export function encodeMessageInPieces(message: Message): readonly [Uint8Array, Uint8Array?] {
   const hasRecord = message.type === 'write' || message.type === 'record'
   if (!hasRecord || !message.record.siblings.some(({ state }) => state.length > COPIED_BYTES))
@@ -88,7 +101,10 @@ export function decodeMessage(bytes: Uint8Array): Message {
   return message
 }
 
-/** Where the record of the last `write` began. `readMarking` notes it, for `decodeMessage` to cache the record's bytes. */
+/**
+ * Where the record of the last `write` began. `readMarking` notes it, for `decodeMessage` to cache
+ * the record's bytes.
+ */
 let recordAt = 0
 
 function readMarking(from: Reader): Message {
@@ -113,18 +129,22 @@ export function decodeMembership(bytes: Uint8Array): Membership {
 }
 
 /**
- * Encodes the context that a client gets with an object and passes to its next put. It is a version vector as text, with a checksum against
- * typing errors and against the context of another key. It is neither a secret nor a permission: any client that may put may supersede any
- * version.
+ * Encodes the context that a client gets with an object and passes to its next put. It is a version
+ * vector as text, with a checksum against typing errors and against the context of another key. It
+ * is neither a secret nor a permission: any client that may put may supersede any version.
  */
 export function encodeContext(key: Key, vector: VersionVector): string {
-  // The order of entries differs between nodes. They are sorted so that equal contexts have equal texts, which gateways compare.
+  // The order of entries differs between nodes. They are sorted so that equal contexts have equal
+  // texts, which gateways compare.
   writeVector(writer.begin(), vector, Object.keys(vector).sort())
   const body = writer.shared().toString('base64url')
   return `${body}.${checksum(key, body)}`
 }
 
-/** @throws ModelError CONTEXT_INVALID where the text is not one that `encodeContext` made for this key */
+/**
+ * @throws ModelError CONTEXT_INVALID where the text is not one that `encodeContext` made for this
+ *   key
+ */
 export function decodeContext(key: Key, token: string): VersionVector {
   const [body, sum, ...rest] = token.slice(0, CONTEXT_CHARACTERS + 1).split('.')
   if (body === undefined || sum === undefined || rest.length > 0 || sum !== checksum(key, body)) {

@@ -1,10 +1,12 @@
-// Building blocks for binary formats. With them a message or a stored record is declared once, which gives its type, its writer and its reader:
+// Building blocks for binary formats. With them a message or a stored record is declared once,
+// which gives its type, its writer and its reader:
 //
 //   const VOTE = struct({ term: whole(), votedFor: optional(NODE) })
 //   type Vote = TypeOf<typeof VOTE>
 //
-// Fields are written in the order of their declaration, without names, so that order must never change. A reader trusts nothing: every
-// length has a limit, and input beyond it throws a WireError. Writers check no limits.
+// Fields are written in the order of their declaration, without names, so that order must never
+// change. A reader trusts nothing: every length has a limit, and input beyond it throws a
+// WireError. Writers check no limits.
 import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 

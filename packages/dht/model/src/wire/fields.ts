@@ -1,10 +1,12 @@
-// Tagged fields: optional fields that can be added to a format without changing its reader or its writer. A table declares them, and a flag
-// of the format says whether any follow (packages/dht/model/wire.md, "Tagged fields").
+// Tagged fields: optional fields that can be added to a format without changing its reader or its
+// writer. A table declares them, and a flag of the format says whether any follow
+// (packages/dht/model/wire.md, "Tagged fields").
 //
 //   fields   for each: header (whole) · value (bytes);  then a 0
 //   header   twice the tag, plus 1 if the field is required
 //
-// A reader keeps a field that it does not know, and writes it again. If that field is required, it refuses the input.
+// A reader keeps a field that it does not know, and writes it again. If that field is required, it
+// refuses the input.
 import { LARGE_RECORD_BYTES } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import type { Codec } from './codecs.ts'

@@ -1,4 +1,5 @@
-// Wire encoding of the ring's members, for gossip messages and for the membership that a node stores.
+// Wire encoding of the ring's members, for gossip messages and for the membership that a node
+// stores.
 
 import {
   MEMBER_ADDRESS_CHARACTERS,
@@ -56,7 +57,8 @@ export const MEMBERSHIP = flagged({
   announced: FLAG
 }) as Codec<Membership>
 
-// Ids, zones and addresses consist of printable ASCII. So each character is one byte, and the limits are limits of bytes.
+// Ids, zones and addresses consist of printable ASCII. So each character is one byte, and the
+// limits are limits of bytes.
 function printable(max: number): Codec<string> {
   return checked(
     text(max),

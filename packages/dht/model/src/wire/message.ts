@@ -1,5 +1,6 @@
-// Wire encoding of messages: the type (1 byte), the id, and then the fields of that type. packages/dht/model/wire.md has a table of them.
-// The frequent types are written here, and the others are declared in rare-messages.ts.
+// Wire encoding of messages: the type (1 byte), the id, and then the fields of that type.
+// packages/dht/model/wire.md has a table of them. The frequent types are written here, and the
+// others are declared in rare-messages.ts.
 import { FRAME_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
 import type { Mutable } from '../mutable.ts'

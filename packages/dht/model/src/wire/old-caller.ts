@@ -1,6 +1,7 @@
-// The form of a request's caller that the previous release sends to a peer whose level it does not know yet.
-// A login is an empty proof followed by the login, and the retry of a numbered request (../sessions.ts) has
-// 10^14 ms added to its elapsed time. The client in a page that was deployed long ago adds that, too.
+// The form of a request's caller that the previous release sends to a peer whose level it does not
+// know yet. A login is an empty proof followed by the login, and the retry of a numbered request
+// (../sessions.ts) has 10^14 ms added to its elapsed time. The client in a page that was deployed
+// long ago adds that, too.
 import { PROOF_CHARACTERS } from '../limits.ts'
 import { LOGIN, type Login } from '../login.ts'
 import { parseNumbered } from '../sessions.ts'

@@ -1,5 +1,6 @@
-// Wire encoding of what a get, a put and a delete have after their key (request.ts). The comment above each write function lists the fields
-// in order. Optional fields are preceded by a byte of flags, with a bit for each. These bytes are full, so new fields are tagged ones.
+// Wire encoding of what a get, a put and a delete have after their key (request.ts). The comment
+// above each write function lists the fields in order. Optional fields are preceded by a byte of
+// flags, with a bit for each. These bytes are full, so new fields are tagged ones.
 import { EXCHANGE_BYTES } from '../http.ts'
 import { INSTANCE_MODES, type InstanceTerms } from '../instance.ts'
 import type { Key } from '../key.ts'
@@ -21,13 +22,22 @@ import { readQuorum, readVector, writeQuorum, writeVector } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-/** A request, and how it is routed (`via`, see ../message.ts), which is encoded in the flags of a get. */
+/**
+ * A request, and how it is routed (`via`, see ../message.ts), which is encoded in the flags of a
+ * get.
+ */
 export type RequestWithWay = Pick<Message & { type: 'request' }, 'request' | 'via'>
 
-/** The flags of a get. `seconded` stands for `via: 'checked'` (packages/dht/request-path/src/request/plan.ts). The bit 16 is unused. */
+/**
+ * The flags of a get. `seconded` stands for `via: 'checked'`
+ * (packages/dht/request-path/src/request/plan.ts). The bit 16 is unused.
+ */
 const GET = { payload: 1, alone: 2, pin: 4, source: 8, watching: 32, seconded: 64, instance: 128 }
 
-/** flags (payload, alone, pin, source, watching, seconded, instance) · payload · pin (32 bytes) · instance */
+/**
+ * flags (payload, alone, pin, source, watching, seconded, instance) · payload · pin (32 bytes) ·
+ * instance
+ */
 export function writeGet(
   to: Writer,
   get: Omit<GetRequest, 'op'>,
@@ -101,8 +111,8 @@ const PUT = {
 }
 
 /**
- * flags (code, signature, value, context, quorum, expiresAt, pin, update) · code · signature · value · context · quorum
- * · expiresAt · pin (32 bytes)
+ * flags (code, signature, value, context, quorum, expiresAt, pin, update) · code · signature ·
+ * value · context · quorum · expiresAt · pin (32 bytes)
  */
 export function writePut(to: Writer, put: PutRequest): void {
   const { code, signature, value, context, quorum, expiresAt, pin, update } = put
@@ -140,8 +150,9 @@ export function readPut(from: Reader, put: Mutable<PutRequest>): PutRequest {
 }
 
 /**
- * Refuses a value that is too large, and modes that contradict each other. `over` is the mode: a set, a deploy or its dry run. `restored` has the versions of
- * an import. A put with either always has `conditions`, so empty ones are supplied.
+ * Refuses a value that is too large, and modes that contradict each other. `over` is the mode: a
+ * set, a deploy or its dry run. `restored` has the versions of an import. A put with either always
+ * has `conditions`, so empty ones are supplied.
  */
 export function checkedPut(put: PutRequest): PutRequest {
   const { key, code, value, conditions = {}, restored, over, keeps, ownerProof } = put

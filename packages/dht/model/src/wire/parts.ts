@@ -1,5 +1,5 @@
-// Wire encoding of the parts that records, requests and messages share: keys, dots (the ids of writes), version vectors, quorums, timers
-// and network coordinates.
+// Wire encoding of the parts that records, requests and messages share: keys, dots (the ids of
+// writes), version vectors, quorums, timers and network coordinates.
 
 import type { Coordinate } from '../coordinate.ts'
 import { type Key, parseKey } from '../key.ts'
@@ -98,7 +98,10 @@ export const QUORUM: Codec<Quorum> = { write: writeQuorum, read: readQuorum }
 const [EVERY, FAILURES, FIELDS] = [1, 2, 4]
 const PLACES = ['primary', 'replica'] as const
 
-/** number of timers · for each: flags (every, failures, fields) · name · due · place (1 byte) · every · failures · fields */
+/**
+ * number of timers · for each: flags (every, failures, fields) · name · due · place (1 byte) ·
+ * every · failures · fields
+ */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
   to.varint(timers.length)
   for (const timer of timers) {
@@ -135,7 +138,10 @@ function readTimer(from: Reader): Timer {
   return timer
 }
 
-/** the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds them exactly; see `roundCoordinate`. */
+/**
+ * the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds
+ * them exactly; see `roundCoordinate`.
+ */
 export function writeCoordinate(to: Writer, { vector, height, error }: Coordinate): void {
   for (let axis = 0; axis < vector.length; axis++) to.float32(vector[axis] as number)
   to.float32(height)

@@ -1,5 +1,6 @@
-// Declares the fields of the messages that are off the path of gets and puts: gossip, anti-entropy, leases, watching and the catalog.
-// ../message.ts says what they mean. The frequent messages are written by hand (message.ts), which is faster.
+// Declares the fields of the messages that are off the path of gets and puts: gossip, anti-entropy,
+// leases, watching and the catalog. ../message.ts says what they mean. The frequent messages are
+// written by hand (message.ts), which is faster.
 import { bareKey, type Key, parseKey } from '../key.ts'
 import {
   COMPARED_REGIONS,
@@ -63,7 +64,10 @@ const GOSSIP_DIGEST: Codec<Uint8Array> = {
   read: (from) => from.raw(GOSSIP_DIGEST_BYTES)
 }
 
-/** The key of an object of either kind. That of an ordered object has one more byte, which marks its key space. */
+/**
+ * The key of an object of either kind. That of an ordered object has one more byte, which marks its
+ * key space.
+ */
 const ANY_KEY: Codec<Key> = {
   write: KEY.write,
   read(from) {

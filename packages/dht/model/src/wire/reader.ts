@@ -1,5 +1,6 @@
-// Reads the primitives of the wire format: numbers, texts and bytes (packages/dht/model/wire.md). The input is untrusted, so each length
-// is compared with its limit, and with the number of bytes that are left, before memory is allocated.
+// Reads the primitives of the wire format: numbers, texts and bytes (packages/dht/model/wire.md).
+// The input is untrusted, so each length is compared with its limit, and with the number of bytes
+// that are left, before memory is allocated.
 import { copyOf } from './bytes.ts'
 import { cachedActor, decoded, TextCache } from './text-cache.ts'
 
@@ -31,7 +32,9 @@ export class Reader {
     return byte
   }
 
-  /** A byte that says which optional parts follow, with a bit for each. Unknown bits are refused. */
+  /**
+   * A byte that says which optional parts follow, with a bit for each. Unknown bits are refused.
+   */
   flags(name: string, known: number): number {
     const flags = this.byte()
     if ((flags & ~known) !== 0) throw new WireError(`${name} has unknown flags: ${flags}`)
@@ -89,7 +92,8 @@ export class Reader {
   /** Text of at most this many UTF-8 bytes. */
   utf8(name: string, max: number): string {
     const text = this.cached(TEXTS, name, max)
-    // Each malformed byte becomes a character of three bytes. Another node has to be able to read the text when this one passes it on.
+    // Each malformed byte becomes a character of three bytes. Another node has to be able to read
+    // the text when this one passes it on.
     if (3 * text.length <= max || Buffer.byteLength(text) <= max) return text
     throw new WireError(`${name} is not UTF-8`)
   }

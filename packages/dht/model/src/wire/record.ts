@@ -1,8 +1,10 @@
-// Encoding of records (an object's version vector and concurrent versions, see ../record/record.ts), for the disk and for messages.
-// packages/dht/model/wire.md has a table of the parts.
+// Encoding of records (an object's version vector and concurrent versions, see
+// ../record/record.ts), for the disk and for messages. packages/dht/model/wire.md has a table of
+// the parts.
 //
-// A record that contradicts itself is refused, because writes could be lost if it were merged. Examples are a version (sibling) whose id
-// (dot) is unknown to the vector, and two siblings with the same dot.
+// A record that contradicts itself is refused, because writes could be lost if it were merged.
+// Examples are a version (sibling) whose id (dot) is unknown to the vector, and two siblings with
+// the same dot.
 
 import {
   INCARNATION_DIGITS,
@@ -120,8 +122,8 @@ const [CODE, TIMERS, QUORUM, OWNER, EXPIRES, FIELDS] = [1, 2, 4, 8, 16, 32]
 const KINDS = ['value', 'tombstone'] as const
 
 /**
- * kind (1 byte) · flags (code, timers, quorum, owner, expiresAt, fields) · dot · born (8 bytes) · writtenAt · state
- * · code · timers · quorum · owner · expiresAt · fields
+ * kind (1 byte) · flags (code, timers, quorum, owner, expiresAt, fields) · dot · born (8 bytes) ·
+ * writtenAt · state · code · timers · quorum · owner · expiresAt · fields
  */
 function writeSibling(to: Writer, sibling: Sibling, code: Sibling['code']): void {
   const { timers, quorum, owner, expiresAt } = sibling

@@ -77,7 +77,10 @@ const OPERATIONS = ['get', 'put', 'delete', 'inspect'] as const
 /** The first byte has the index of the operation, and these flags. */
 const [HAS_FIELDS, HAS_CALLER_FIELDS] = [64, 128]
 
-/** operation and flags (1 byte) · key · the parts of this operation · its fields · caller · its fields · what the sender knows */
+/**
+ * operation and flags (1 byte) · key · the parts of this operation · its fields · caller · its
+ * fields · what the sender knows
+ */
 export function writeRequest(to: Writer, { request, via, caller, knows }: RequestWithCaller): void {
   const fields = FIELDS[request.op]
   const [hasFields, hasCallerFields] = [fields.hasAny(request), CALLER_FIELDS.hasAny(caller)]
@@ -104,7 +107,8 @@ export function readRequest(from: Reader): RequestWithCaller {
     request = (first & HAS_FIELDS ? undefined : fromLegacyPut(request)) ?? checkedPut(request)
   const { caller, hasMore } = readCaller(from)
   if (first & HAS_CALLER_FIELDS) CALLER_FIELDS.read(from, caller)
-  // A read of another instance (../reads.ts) has no flag. It is a watcher's get whose caller is an object, which no client can claim to be.
+  // A read of another instance (../reads.ts) has no flag. It is a watcher's get whose caller is an
+  // object, which no client can claim to be.
   if (request.op === 'get' && request.watching && caller.object !== undefined)
     request = { ...request, read: true }
   const found = via === undefined ? { request, caller } : { request, via, caller }

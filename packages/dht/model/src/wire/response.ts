@@ -1,5 +1,5 @@
-// Wire encoding of the responses to clients' requests, as a coordinator sends them to the client's node. The comment above each write
-// function lists the fields in order.
+// Wire encoding of the responses to clients' requests, as a coordinator sends them to the client's
+// node. The comment above each write function lists the fields in order.
 
 import { defined } from '../defined.ts'
 import type { Failure } from '../failure.ts'
@@ -64,7 +64,10 @@ import type { Writer } from './writer.ts'
 /** `alone`: a get that the coordinator has answered from its own copy. */
 const ANSWERS = ['failed', 'get', 'put', 'delete', 'inspect', 'alone'] as const
 
-/** `reads`: the reads of a watched method follow, and then its answer. `stuck`: how the object is stuck follows, and then its inspection. */
+/**
+ * `reads`: the reads of a watched method follow, and then its answer. `stuck`: how the object is
+ * stuck follows, and then its inspection.
+ */
 const BEGINNINGS = [...ANSWERS, 'reads', 'stuck'] as const
 
 const SEEN_READS = list(
@@ -72,7 +75,10 @@ const SEEN_READS = list(
   READS
 )
 
-/** [`reads` or `stuck` (1 byte) · their list] · answer (1 byte) · the failure, or: coordinator · context · usage · the parts of this operation */
+/**
+ * [`reads` or `stuck` (1 byte) · their list] · answer (1 byte) · the failure, or: coordinator ·
+ * context · usage · the parts of this operation
+ */
 export function writeResponse(to: Writer, response: ClientResponse): void {
   const reads = readsOf(response)
   if (reads !== undefined) {
@@ -149,7 +155,9 @@ function readUsage(from: Reader): Usage {
 
 const [SILENT, OWNED, YIELDS, PARTIAL] = [1, 2, 4, 8]
 
-/** number of replies · for each: flags (silent, ownedBy, yields, isPartial) · dot · value · ownedBy */
+/**
+ * number of replies · for each: flags (silent, ownedBy, yields, isPartial) · dot · value · ownedBy
+ */
 function writeReplies(to: Writer, replies: GetResponse['replies']): void {
   to.varint(replies.length)
   for (const { value, dot, silent, ownedBy, yields, isPartial } of replies) {
@@ -193,8 +201,9 @@ const WRITTEN = {
 }
 
 /**
- * flags (signed, unsigned; neither if there was no signature; value, code, unused, concurrent, ttlIgnored, warnings) · number of dots · the dots · value · code
- * (32 bytes) · number of concurrent versions · their dots · warnings
+ * flags (signed, unsigned; neither if there was no signature; value, code, unused, concurrent,
+ * ttlIgnored, warnings) · number of dots · the dots · value · code (32 bytes) · number of
+ * concurrent versions · their dots · warnings
  */
 function writeWriteResponse(to: Writer, response: WriteResponse): void {
   const { dots, signed, value, code, concurrent, ttlIgnored } = response
@@ -295,7 +304,8 @@ const DETAIL_KINDS = ['text', 'number'] as const
 /**
  * code · message · number of details + 1, or 0 · for each: name · kind (1 byte) · text, or float64
  *
- * A failure may quote a client's input or a handler's text, so it is cut to what `readFailure` takes.
+ * A failure may quote a client's input or a handler's text, so it is cut to what `readFailure`
+ * takes.
  */
 export function writeFailure(to: Writer, { code, message, details }: Failure): void {
   to.text(code.slice(0, CODE_CHARACTERS))

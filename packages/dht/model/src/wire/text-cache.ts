@@ -1,5 +1,6 @@
-// Caches for texts that are decoded repeatedly: node ids, keys, actors. Looking a text up by its bytes is faster than decoding it.
-// Each cache has a fixed size. A new text replaces an old one, so hostile messages can only make the cache useless, not larger.
+// Caches for texts that are decoded repeatedly: node ids, keys, actors. Looking a text up by its
+// bytes is faster than decoding it. Each cache has a fixed size. A new text replaces an old one, so
+// hostile messages can only make the cache useless, not larger.
 
 /** Longer texts are not cached. In bytes. */
 const MAX_CACHED_BYTES = 64
@@ -32,7 +33,10 @@ export class TextCache {
   }
 }
 
-/** The slot depends on this many bytes at the end of the text. Similar texts usually differ there, and not at the beginning. */
+/**
+ * The slot depends on this many bytes at the end of the text. Similar texts usually differ there,
+ * and not at the beginning.
+ */
 const HASHED_BYTES = 16
 
 /** Whether the text consists of exactly these bytes. This is only true for ASCII. */
@@ -59,7 +63,10 @@ export function decoded(
   return SHORT.toString(encoding, 0, length)
 }
 
-/** Slots in the cache of actors. It is large, because the ids of Raft members use it too, and two in one slot would evict each other with every message. */
+/**
+ * Slots in the cache of actors. It is large, because the ids of Raft members use it too, and two in
+ * one slot would evict each other with every message.
+ */
 const ACTORS = 8_192
 const highs = new Int32Array(ACTORS)
 const lows = new Int32Array(ACTORS)

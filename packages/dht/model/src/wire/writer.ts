@@ -1,12 +1,17 @@
-// Writes the primitives of the wire format: numbers, strings and bytes (packages/dht/model/wire.md).
+// Writes the primitives of the wire format: numbers, strings and bytes
+// (packages/dht/model/wire.md).
 //
-// Messages are written back to back into a large buffer (a slab), and each message is a view of it. So most messages need neither a
-// copy nor an allocation. A view keeps its whole slab in memory, so `copied` must be used for bytes that are kept.
+// Messages are written back to back into a large buffer (a slab), and each message is a view of it.
+// So most messages need neither a copy nor an allocation. A view keeps its whole slab in memory, so
+// `copied` must be used for bytes that are kept.
 import { copyOf } from './bytes.ts'
 
 /** The size of a slab in bytes. It has room for several hundred typical messages. */
 const SLAB_BYTES = 65_536
-/** Room for the fields that follow a large value. Without it they would have the value copied into a slab of twice the size. */
+/**
+ * Room for the fields that follow a large value. Without it they would have the value copied into a
+ * slab of twice the size.
+ */
 const TAIL_BYTES = 1_024
 
 export class Writer {
@@ -55,7 +60,10 @@ export class Writer {
     this.#slab[this.#at++] = value
   }
 
-  /** An unsigned varint (LEB128): seven bits in each byte, the lowest first. The highest bit is set in all bytes but the last. */
+  /**
+   * An unsigned varint (LEB128): seven bits in each byte, the lowest first. The highest bit is set
+   * in all bytes but the last.
+   */
   varint(value: number): void {
     if (!(value >= 0 && Number.isSafeInteger(value)))
       throw new TypeError(`${value} is not a whole number of at least 0`)
@@ -171,7 +179,10 @@ export class Writer {
   }
 }
 
-/** The writer of the codec. One is enough, because a message is always written as a whole before the next one. */
+/**
+ * The writer of the codec. One is enough, because a message is always written as a whole before the
+ * next one.
+ */
 export const writer = new Writer()
 
 /** The longest varint, in bytes. */

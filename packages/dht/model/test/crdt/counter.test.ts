@@ -1,4 +1,5 @@
-// When a counter drops the tombstone of a removal. Dropping it early loses exactness, and never dropping it lets a state grow.
+// When a counter drops the tombstone of a removal. Dropping it early loses exactness, and never
+// dropping it lets a state grow.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Span, withoutTombstones } from '../../src/crdt/counter.ts'

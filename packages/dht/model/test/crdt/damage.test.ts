@@ -1,4 +1,5 @@
-// Bookkeeping that a peer has forged fails at most its own object's event. `npm run fuzz:crdt` searches longer.
+// Bookkeeping that a peer has forged fails at most its own object's event. `npm run fuzz:crdt`
+// searches longer.
 import { test } from 'node:test'
 import { tryDamagedStates } from './damage.ts'
 

@@ -1,4 +1,5 @@
-// Damages the bookkeeping of a state, as a hostile peer could. The test and the fuzzer (test/fuzz/crdt.ts) share it.
+// Damages the bookkeeping of a state, as a hostile peer could. The test and the fuzzer
+// (test/fuzz/crdt.ts) share it.
 import assert from 'node:assert/strict'
 import { withBookkeeping } from '../../src/crdt/stored.ts'
 import {

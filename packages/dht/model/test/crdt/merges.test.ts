@@ -1,5 +1,5 @@
-// Compares each crdt type with the model (model.ts), in random histories of writes, merges, restarts and restores.
-// For a longer search: CRDT_SEEDS=5000 node --test FILE
+// Compares each crdt type with the model (model.ts), in random histories of writes, merges,
+// restarts and restores. For a longer search: CRDT_SEEDS=5000 node --test FILE
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RecordDeclaration } from '../../src/crdt/declaration.ts'

@@ -1,4 +1,5 @@
-// A simple model of the crdt types: it keeps every operation for ever, with all the operations that it has seen, and forgets nothing.
+// A simple model of the crdt types: it keeps every operation for ever, with all the operations that
+// it has seen, and forgets nothing.
 import type { Declaration, EntryKey } from '../../src/crdt/declaration.ts'
 
 export type Path = readonly EntryKey[]

@@ -9,7 +9,10 @@ const DAY = 86_400_000
 
 const AGEING = record({ total: COUNTER, tags: SET, cart: map(COUNTER) })
 
-/** Each write adds ten entries to the set and the map, and removes as many. Ten stay alive. Returns the largest state. */
+/**
+ * Each write adds ten entries to the set and the map, and removes as many. Ten stay alive. Returns
+ * the largest state.
+ */
 function largestAfterRestarts(
   databaseOf: (start: number) => number,
   msPerStart: number,

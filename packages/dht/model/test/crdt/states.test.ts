@@ -1,4 +1,5 @@
-// Examples for the operations on states that the random histories (merges.test.ts) lack: creation, adoption, upgrades, and the changes of an onMerge.
+// Examples for the operations on states that the random histories (merges.test.ts) lack: creation,
+// adoption, upgrades, and the changes of an onMerge.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Declaration, RecordDeclaration } from '../../src/crdt/declaration.ts'

@@ -1,4 +1,5 @@
-// The old forms, which release 0.3.0 has stored and hashed. The bytes in this file are from that release.
+// The old forms, which release 0.3.0 has stored and hashed. The bytes in this file are from that
+// release.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,19 +1,24 @@
-// Access control: holds back a peer's streams until it has shown that it belongs to this node's cluster. The rest of the network uses this
-// folder through this class. ../peers/presence.ts takes each new connection through three steps:
+// Access control: holds back a peer's streams until it has shown that it belongs to this node's
+// cluster. The rest of the network uses this folder through this class. ../peers/presence.ts takes
+// each new connection through three steps:
 //
-//   introduce   the two nodes tell each other their versions, protocols and addresses (introduction.ts)
+//   introduce   the two nodes tell each other their versions, protocols and addresses
+//               (introduction.ts)
 //   admits      the handshake admits or refuses the peer (handshakes.ts, peer-states.ts)
-//   enrol       the peer has shown that it is a node, so it now influences the cluster id (cluster-id.ts) and has a vote (exclusion.ts)
+//   enrol       the peer has shown that it is a node, so it now influences the cluster id
+//               (cluster-id.ts) and has a vote (exclusion.ts)
 //
 // Invariants:
-//   1. Halley's streams are not read before their peer is admitted. If it is refused, they fail and the connection is closed. Only
-//      identify, the introduction and the handshake are open to everybody.
-//   2. If this node requires a secret, the same holds for pings and for the protocols of the embedding program. Otherwise any plain libp2p peer
-//      is admitted, as a stranger.
+//   1. Halley's streams are not read before their peer is admitted. If it is refused, they fail and
+//      the connection is closed. Only identify, the introduction and the handshake are open to
+//      everybody.
+//   2. If this node requires a secret, the same holds for pings and for the protocols of the
+//      embedding program. Otherwise any plain libp2p peer is admitted, as a stranger.
 //
-// Early data: this node may already know a home's version and cluster, and that the home has the secret, from a datagram or from a connection that was
-// closed as idle. When it dials such a home, it sends its introduction, its greeting and its first frames together, without waiting for an answer.
-// Each end still reads no frame until it has admitted the other.
+// Early data: this node may already know a home's version and cluster, and that the home has the
+// secret, from a datagram or from a connection that was closed as idle. When it dials such a home,
+// it sends its introduction, its greeting and its first frames together, without waiting for an
+// answer. Each end still reads no frame until it has admitted the other.
 import type { OwnRole } from '@halley/membership'
 import { defined, QuorumVote } from '@halley/model'
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
@@ -112,7 +117,8 @@ export class AccessControl {
 
   /** Begins to hold back streams and to answer handshakes. To be called before the host starts. */
   async guard(): Promise<void> {
-    // One middleware serves all protocols, because a program's `use(protocol, …)` replaces the middleware of that protocol.
+    // One middleware serves all protocols, because a program's `use(protocol, …)` replaces the
+    // middleware of that protocol.
     this.#host.use(async (stream, connection, next) => {
       if (!this.#mustWait(stream)) return next(stream, connection)
       const admitted = this.#pauseUntilAdmitted(stream, connection)
@@ -160,14 +166,20 @@ export class AccessControl {
     return this.#ownGreeting.secret !== 'required' || (await this.decisionOn(connection)) === true
   }
 
-  /** Waits until the peer is admitted, and returns whether it speaks the node protocol. @throws Error if it is refused */
+  /**
+   * Waits until the peer is admitted, and returns whether it speaks the node protocol.
+   * @throws Error if it is refused
+   */
   async untilAdmitted(connection: Connection): Promise<boolean> {
     if ((await this.decisionOn(connection)) !== true)
       throw new Error('the peer was refused: it is not a node of this cluster')
     return this.#peers.of(connection).speaksHalley.promise
   }
 
-  /** Resolves to whether the peer is admitted, or to undefined if the connection ended before that was decided. */
+  /**
+   * Resolves to whether the peer is admitted, or to undefined if the connection ended before that
+   * was decided.
+   */
   async decisionOn(connection: Connection): Promise<boolean | undefined> {
     const peer = this.#peers.of(connection)
     await peer.decided.promise
@@ -202,7 +214,8 @@ export class AccessControl {
   }
 
   /**
-   * Resolves to whether the peer is admitted, when that is decided. Rejects if the handshake was interrupted; the caller should then retry.
+   * Resolves to whether the peer is admitted, when that is decided. Rejects if the handshake was
+   * interrupted; the caller should then retry.
    * @param protocols those that the peer speaks
    * @param agent its agent string
    */
@@ -221,7 +234,10 @@ export class AccessControl {
     return (await this.decisionOn(connection)) === true
   }
 
-  /** Counts an admitted peer as a node of the cluster, once it has introduced itself or answered the probe. */
+  /**
+   * Counts an admitted peer as a node of the cluster, once it has introduced itself or answered the
+   * probe.
+   */
   enrol(connection: Connection): void {
     const peer = this.#peers.of(connection)
     peer.isEnrolled = true
@@ -268,7 +284,10 @@ export class AccessControl {
     return this.#peers.ofPeer(peer).some(({ isVisitor }) => isVisitor)
   }
 
-  /** Why the peer cannot be a former home of any key, according to its last greeting (greeting.ts). Undefined if it may be one. */
+  /**
+   * Why the peer cannot be a former home of any key, according to its last greeting (greeting.ts).
+   * Undefined if it may be one.
+   */
   metAs(connection: Connection): 'empty' | 'late' | undefined {
     const { isEmpty, isLate } = this.#peers.of(connection).greeting ?? {}
     if (isEmpty) return 'empty'
@@ -293,7 +312,10 @@ export class AccessControl {
     })
   }
 
-  /** Why peers were lately refused as too old or as nodes of another cluster, unless they have been admitted since. */
+  /**
+   * Why peers were lately refused as too old or as nodes of another cluster, unless they have been
+   * admitted since.
+   */
   refusedPeers(): ClusterClash[] {
     return this.#mismatches.refusals()
   }

@@ -1,16 +1,20 @@
-// Gives this node its cluster id: generates one or adopts a peer's, and stores it (`StoredCluster` in greeting.ts).
+// Gives this node its cluster id: generates one or adopts a peer's, and stores it (`StoredCluster`
+// in greeting.ts).
 //
 //   waiting ── generates an id ──► alone ── meets a node with that id, or adopts another ──► shared
 //      └── adopts a peer's id ─────────────────────────────────────────────────────────────────▲
 //
-// The maker is the node that generated the id. A founder is any node that was there at that time. It may have founded the cluster only because it
-// had lost its data folder. So a node of its former cluster can reclaim it, and the founder then adopts the former id (greeting.ts).
+// The maker is the node that generated the id. A founder is any node that was there at that time.
+// It may have founded the cluster only because it had lost its data folder. So a node of its former
+// cluster can reclaim it, and the founder then adopts the former id (greeting.ts).
 //
 // Invariants:
-//   1. Every change of the id is stored, and the handshakes are then repeated. So the nodes of a new cluster converge on one id, in whatever
-//      order they start.
-//   2. Clusters with data are never merged by reclaiming: a founder that learns of any data is a founder no longer.
-//   3. `stored` is replaced and never modified, so a handshake can tell whether its greeting is out of date.
+//   1. Every change of the id is stored, and the handshakes are then repeated. So the nodes of a
+//      new cluster converge on one id, in whatever order they start.
+//   2. Clusters with data are never merged by reclaiming: a founder that learns of any data is a
+//      founder no longer.
+//   3. `stored` is replaced and never modified, so a handshake can tell whether its greeting is out
+//      of date.
 import { randomBytes } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
@@ -32,16 +36,25 @@ const MAX_MET_AT = 16
 /** The minimum time that a new node waits to learn its cluster's id before it generates one. */
 const EXPECT_ID_MS = 1_000
 const POLL_MS = 100
-/** After this many join timeouts, a node generates an id whoever was to do so, because that node may be gone. */
+/**
+ * After this many join timeouts, a node generates an id whoever was to do so, because that node may
+ * be gone.
+ */
 const MAX_JOIN_TIMEOUTS = 6
 
 export class ClusterId {
   readonly #parts: AccessParts
   #stored: StoredCluster
-  /** These two are saved with `#stored`. They are held apart, because their changes outdate no handshake. */
+  /**
+   * These two are saved with `#stored`. They are held apart, because their changes outdate no
+   * handshake.
+   */
   #metAt: readonly string[]
   #isFounder: boolean
-  /** While waiting: the node that is to generate the id, and when a peer last reported that it is waiting too. */
+  /**
+   * While waiting: the node that is to generate the id, and when a peer last reported that it is
+   * waiting too.
+   */
   #candidate: NodeId
   #lastWaiterAt = steadyMs()
   #waitTimer: NodeJS.Timeout | undefined
@@ -82,8 +95,9 @@ export class ClusterId {
   // ── generating an id ──
 
   /**
-   * Generates a cluster id if this node has none. A node that joins others waits for their id. If all of them are new, the one with the
-   * smallest peer id generates it, because two ids would mean two clusters.
+   * Generates a cluster id if this node has none. A node that joins others waits for their id. If
+   * all of them are new, the one with the smallest peer id generates it, because two ids would mean
+   * two clusters.
    * @param hasTriedAll whether every bootstrap node was dialled once; undefined if there are none
    */
   expect(hasTriedAll?: () => boolean): void {
@@ -95,7 +109,10 @@ export class ClusterId {
     }, POLL_MS).unref()
   }
 
-  /** Records that a peer is waiting for an id too. If its candidate has a smaller peer id, the other waiting peers are told. */
+  /**
+   * Records that a peer is waiting for an id too. If its candidate has a smaller peer id, the other
+   * waiting peers are told.
+   */
   noteWaitingPeer(candidate: NodeId = this.#parts.self): void {
     this.#lastWaiterAt = steadyMs()
     if (candidate >= this.#candidate) return
@@ -125,8 +142,8 @@ export class ClusterId {
   // ── adopting a peer's id ──
 
   /**
-   * Adopts the id of a node of this cluster if it is newer. That peer may itself be adopting a third node's id right now, so an id counts
-   * as shared only once the peer reports having it.
+   * Adopts the id of a node of this cluster if it is newer. That peer may itself be adopting a
+   * third node's id right now, so an id counts as shared only once the peer reports having it.
    */
   agreeWith(peer: PeerState, other: Greeting, ownGreeting: () => Greeting): void {
     const { id, isShared, maker } = this.#stored
@@ -163,8 +180,9 @@ export class ClusterId {
   }
 
   /**
-   * Only the maker (the node that generated the cluster id) may create the Raft groups of ordered objects. A node never learns from a peer
-   * that it is the maker itself: if it has forgotten that, it may also have forgotten that it created the groups.
+   * Only the maker (the node that generated the cluster id) may create the Raft groups of ordered
+   * objects. A node never learns from a peer that it is the maker itself: if it has forgotten that,
+   * it may also have forgotten that it created the groups.
    */
   #makerIn({ maker }: Greeting): NodeId | undefined {
     return maker === this.#parts.self ? undefined : maker
@@ -172,7 +190,10 @@ export class ClusterId {
 
   // ── reclaiming founders ──
 
-  /** Remembers the bootstrap addresses of a node of this cluster. If another node founds a cluster at one of them, this node reclaims it. */
+  /**
+   * Remembers the bootstrap addresses of a node of this cluster. If another node founds a cluster
+   * at one of them, this node reclaims it.
+   */
   rememberAddressesOf(peer: NodeId): void {
     const added = this.#parts.trusted
       .bootstrapAddressesOf(peer)
@@ -182,7 +203,10 @@ export class ClusterId {
     this.#persist()
   }
 
-  /** Whether the peer has answered at a bootstrap address where this node has met its own cluster before. */
+  /**
+   * Whether the peer has answered at a bootstrap address where this node has met its own cluster
+   * before.
+   */
   isAtFormerAddress(peer: NodeId): boolean {
     return this.#parts.trusted
       .bootstrapAddressesOf(peer)
@@ -196,7 +220,10 @@ export class ClusterId {
     this.#persist()
   }
 
-  /** Tells the founders that this node is no longer empty, because they may hold none of the cluster's data themselves. */
+  /**
+   * Tells the founders that this node is no longer empty, because they may hold none of the
+   * cluster's data themselves.
+   */
   #declareData(): void {
     if (this.#parts.isStopped()) return
     this.noteData()

@@ -1,5 +1,6 @@
-// Sends and receives the messages of the cluster handshake (handshakes.ts): one JSON text per frame. Every message goes through a
-// parser. An invalid one aborts the stream as a protocol fault (faults.ts).
+// Sends and receives the messages of the cluster handshake (handshakes.ts): one JSON text per
+// frame. Every message goes through a parser. An invalid one aborts the stream as a protocol fault
+// (faults.ts).
 import type { Stream } from '@libp2p/interface'
 import { messageOf } from '../errors.ts'
 import { violation } from '../faults.ts'

@@ -1,10 +1,12 @@
-// Decides whether this node is excluded from its cluster. An excluded node must not coordinate writes, because others would not see them.
-// That is so if the cluster has refused the node, or if most of its peers have another quorum (dht/model/src/quorum-vote.ts).
+// Decides whether this node is excluded from its cluster. An excluded node must not coordinate
+// writes, because others would not see them. That is so if the cluster has refused the node, or if
+// most of its peers have another quorum (dht/model/src/quorum-vote.ts).
 //
 //   joining ──► refused ──► joined        `joined` is final: once the node has met its cluster, a refusal is the other node's problem
 //      └──────────────────────▲
 //
-// Invariants: only homes that are admitted and enrolled have a vote. `onExcluded` is called only when the reason changes.
+// Invariants: only homes that are admitted and enrolled have a vote. `onExcluded` is called only
+// when the reason changes.
 import type { QuorumSettings, Vote } from '@halley/model'
 import type { ClusterClash, NodeId } from '../port.ts'
 import { showQuorum } from './greeting.ts'
@@ -25,7 +27,10 @@ export class Exclusion {
     this.#parts = parts
   }
 
-  /** Why this node is excluded, if its operator has to act. A visiting node that is outvoted follows the homes' quorum, which is no fault. */
+  /**
+   * Why this node is excluded, if its operator has to act. A visiting node that is outvoted follows
+   * the homes' quorum, which is no fault.
+   */
   get fault(): string | undefined {
     return this.#parts.role.mayStore || this.#standing.is === 'refused' ? this.#reason : undefined
   }
@@ -36,8 +41,9 @@ export class Exclusion {
   }
 
   /**
-   * A refusal counts as the verdict of this node's cluster only if it concerns a trusted peer that this node dialled. Dialling alone is not
-   * enough: an attacker can get itself dialled through the overlay.
+   * A refusal counts as the verdict of this node's cluster only if it concerns a trusted peer that
+   * this node dialled. Dialling alone is not enough: an attacker can get itself dialled through the
+   * overlay.
    */
   noteRefusal(peer: PeerState, { reason }: ClusterClash): void {
     if (this.#standing.is === 'joined') return
@@ -46,7 +52,10 @@ export class Exclusion {
     this.check()
   }
 
-  /** Counts the votes again, and reports a change. To be called whenever a peer comes, goes or changes. */
+  /**
+   * Counts the votes again, and reports a change. To be called whenever a peer comes, goes or
+   * changes.
+   */
   check(): void {
     const outvotedBy = this.#countVotes()
     const reason = this.#explain(outvotedBy)

@@ -1,20 +1,27 @@
-// The greeting, in which a node describes its cluster during the handshake (handshakes.ts), and the rule that decides from two greetings whether
-// their nodes belong to one cluster. Each cluster has a random id. Both nodes compare the same two greetings, so they reach the same
-// result.
+// The greeting, in which a node describes its cluster during the handshake (handshakes.ts), and the
+// rule that decides from two greetings whether their nodes belong to one cluster. Each cluster has
+// a random id. Both nodes compare the same two greetings, so they reach the same result.
 //
 //   their ids                                              result
 //   equal, or one is an earlier id of the other's          one cluster
-//   one node has none, or was always alone with its id     that node adopts the other's id, if it wants to join
-//   one has founded its cluster at a bootstrap address     the founder has lost its folder. If its cluster has accepted no write,
-//   where the other used to meet its own cluster           it adopts the other's id, and its cluster follows
-//   neither has one                                        both wait until another node, or one of them, has one
+//   one node has none, or was always alone with its id     that node adopts the other's id, if it
+//                                                          wants to join
+//   one has founded its cluster at a bootstrap address     the founder has lost its folder. If its
+//                                                          cluster has accepted no write,
+//   where the other used to meet its own cluster           it adopts the other's id, and its
+//                                                          cluster follows
+//   neither has one                                        both wait until another node, or one of
+//                                                          them, has one
 //   otherwise                                              refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not match.
 import type { RoleClaim } from '@halley/membership'
 import type { Mutable, QuorumSettings } from '@halley/model'
 
-/** Stands for the id of a cluster whose data folders have none. Only a name tells such clusters apart. */
+/**
+ * Stands for the id of a cluster whose data folders have none. Only a name tells such clusters
+ * apart.
+ */
 export const NO_CLUSTER_ID = 'none'
 
 /** What a node remembers of its cluster from one start to the next. */
@@ -27,7 +34,10 @@ export interface StoredCluster {
   readonly isShared: boolean
   /** The node that generated the id. Undefined if that was a version which did not record it. */
   readonly maker?: string
-  /** Whether this node was there when the id was generated, and knows of no data in the cluster since. */
+  /**
+   * Whether this node was there when the id was generated, and knows of no data in the cluster
+   * since.
+   */
   readonly isFounder?: true
   /** The bootstrap addresses at which this node has met nodes of its cluster. */
   readonly metAt?: readonly string[]
@@ -41,13 +51,19 @@ export interface ProbeFrames {
   readonly isAnswer: (frame: Uint8Array) => boolean
 }
 
-/** A node is exposed if strangers can reach it: at its own addresses, or through a peer that is exposed. */
+/**
+ * A node is exposed if strangers can reach it: at its own addresses, or through a peer that is
+ * exposed.
+ */
 export interface Exposure {
   /** Whether the node's own addresses expose it. */
   readonly isExposed: boolean
   /** Whether only programs on this machine can use an address. */
   readonly isConfined: (address: string) => boolean
-  /** Called before the first peer that exposes the node is admitted. @param peer its id and address */
+  /**
+   * Called before the first peer that exposes the node is admitted.
+   * @param peer its id and address
+   */
   readonly onExposed: (peer: string) => void
 }
 
@@ -69,9 +85,14 @@ export interface ClusterOptions {
   readonly isOpen?: boolean
   /** Absent if the node requires a secret. */
   readonly exposure?: Exposure | undefined
-  /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
+  /**
+   * What a peer has to answer before it counts as a node. Default: it is enough to speak the
+   * protocol.
+   */
   readonly probe?: ProbeFrames
-  /** Why a node with this agent string is too old to be admitted, or undefined. Default: none is. */
+  /**
+   * Why a node with this agent string is too old to be admitted, or undefined. Default: none is.
+   */
   readonly whyOutdated?: (agent: string) => string | undefined
   /** Nodes that this one knew at its last stop. */
   readonly known: ReadonlySet<string>
@@ -83,15 +104,24 @@ export interface ClusterOptions {
   readonly keep: (kept: StoredCluster) => void
 }
 
-/** A node's description of its cluster, sent in the handshake. It includes the node's role and quorum (membership/src/overlay/roles.ts). */
+/**
+ * A node's description of its cluster, sent in the handshake. It includes the node's role and
+ * quorum (membership/src/overlay/roles.ts).
+ */
 export interface Greeting extends RoleClaim {
   readonly id?: string
   readonly former: readonly string[]
   /** Whether the node is willing to adopt the peer's id. */
   readonly isFree: boolean
-  /** Whether the node would adopt the id of a peer that `reclaims` it. Set by a founder, which may have begun a cluster only because it lost its folder. */
+  /**
+   * Whether the node would adopt the id of a peer that `reclaims` it. Set by a founder, which may
+   * have begun a cluster only because it lost its folder.
+   */
   readonly isReclaimable?: true
-  /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
+  /**
+   * Whether the node used to meet its own cluster at the bootstrap address where it has now found
+   * the peer.
+   */
   readonly reclaims?: true
   /** Whether the node has no objects. */
   readonly isEmpty?: true
@@ -106,7 +136,10 @@ export interface Greeting extends RoleClaim {
   readonly graceMs?: number
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
-  /** For a node without a cluster id: the smallest peer id among the nodes that are waiting for one, as far as it knows. */
+  /**
+   * For a node without a cluster id: the smallest peer id among the nodes that are waiting for one,
+   * as far as it knows.
+   */
   readonly founder?: string
   /** For a node with a cluster id: the node that generated it, if known. */
   readonly maker?: string
@@ -130,7 +163,8 @@ export function compareGreetings(own: Greeting, other: Greeting): Comparison {
   const isOne = isSameCluster(own, other)
   const isEitherFree = isFreeFor(own, other) || isFreeFor(other, own)
   if (!isOne && !isEitherFree) return { is: 'refused', clash: 'cluster' }
-  // While a cluster is being given a name, some of its nodes have none yet. A joining node must have the same name as the others.
+  // While a cluster is being given a name, some of its nodes have none yet. A joining node must
+  // have the same name as the others.
   const isNameKnown = own.name !== undefined && other.name !== undefined
   if (own.name !== other.name && (isNameKnown || !isOne)) return { is: 'refused', clash: 'name' }
   if (own.placement !== other.placement) return { is: 'refused', clash: 'placement' }
@@ -145,7 +179,10 @@ export function isSameCluster(own: Greeting, other: Greeting): boolean {
   return own.id === other.id || other.former.includes(own.id) || own.former.includes(other.id)
 }
 
-/** Whether the cluster has changed its id, and this node does not know it yet. If each has the other's former id, the smaller id stays. */
+/**
+ * Whether the cluster has changed its id, and this node does not know it yet. If each has the
+ * other's former id, the smaller id stays.
+ */
 export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
   const [ownId, otherId] = [own.id as string, other.id as string]
   if (ownId === otherId || !other.former.includes(ownId)) return false
@@ -293,7 +330,10 @@ function readName(parsed: unknown): string | undefined {
   throw new Error('the greeting has a word that is too long, or not printable')
 }
 
-/** Whether a text can be the name of a cluster. It is shown in logs, so it has no control characters. */
+/**
+ * Whether a text can be the name of a cluster. It is shown in logs, so it has no control
+ * characters.
+ */
 export function isClusterName(text: string): boolean {
   return text.length <= CLUSTER_NAME_CHARACTERS && /^[^\p{C}\p{Zl}\p{Zp}]+$/u.test(text)
 }

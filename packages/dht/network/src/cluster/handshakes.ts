@@ -1,17 +1,20 @@
-// Runs the handshake that admits or refuses a peer (access-control.ts). The initiator opens a stream, and each side sends a greeting that describes its cluster.
+// Runs the handshake that admits or refuses a peer (access-control.ts). The initiator opens a
+// stream, and each side sends a greeting that describes its cluster.
 //
 //   A ── greeting ─────────────────► B        greeting.ts decides whether the two are in the same cluster
 //   A ◄───────────────── greeting ── B
 //   A ── proofs ───────────────────► B        only if both have a secret (secret.ts)
 //   A ◄─────────────────── proofs ── B
 //
-// The dialler initiates the first handshake. Either side repeats it when its greeting changes, as with a new cluster id or role.
+// The dialler initiates the first handshake. Either side repeats it when its greeting changes, as
+// with a new cluster id or role.
 //
 // Invariants:
-//   1. No greeting is sent before the peer's version is known. A node that is too old is refused without one, so it cannot take this node
-//      for a member.
+//   1. No greeting is sent before the peer's version is known. A node that is too old is refused
+//      without one, so it cannot take this node for a member.
 //   2. A peer's greeting is recorded only after the proofs that either side requires.
-//   3. Handshakes may overlap. One admits no node if this node's stored cluster has changed since it sent its greeting.
+//   3. Handshakes may overlap. One admits no node if this node's stored cluster has changed since
+//      it sent its greeting.
 import { setTimeout as pause } from 'node:timers/promises'
 import { isVisitorBy } from '@halley/membership'
 import type { Stream } from '@libp2p/interface'
@@ -86,7 +89,8 @@ export class Handshakes {
   /** Sees to it that a new peer has had a handshake. Rejects if that is interrupted. */
   async complete(peer: PeerState): Promise<void> {
     const { connection } = peer
-    // The dialler starts the handshake. If that handshake fails at this end only, this node starts another.
+    // The dialler starts the handshake. If that handshake fails at this end only, this node starts
+    // another.
     if (connection.direction === 'inbound') {
       const timeout = pause(this.#parts.tuning.dialTimeoutMs, undefined, { ref: false })
       await Promise.race([peer.decided.promise, timeout])
@@ -147,7 +151,8 @@ export class Handshakes {
     const { peer, side, exchange, isEarly } = handshake
     const { clusterId, ownGreeting } = this.#parts
 
-    // Exchange the greetings. A node that may reclaim the peer (cluster-id.ts) listens first, because its greeting depends on the peer's.
+    // Exchange the greetings. A node that may reclaim the peer (cluster-id.ts) listens first,
+    // because its greeting depends on the peer's.
     let sent = isEarly ? this.#greet(handshake) : undefined
     const speaksHalley = await peer.speaksHalley.promise
     if (peer.verdict === 'refused') return
@@ -169,20 +174,24 @@ export class Handshakes {
       if (isRequired && !knowsSecret) return this.#refuse(handshake, 'secret', own, other)
     }
 
-    // A peer that is not a Halley node is admitted like one without a greeting. This node neither adopts its id nor waits for one.
+    // A peer that is not a Halley node is admitted like one without a greeting. This node neither
+    // adopts its id nor waits for one.
     if (!speaksHalley && !isSameCluster(own, other)) return peer.decide('admitted')
-    // A concurrent handshake has changed this node's cluster. That also started a new handshake on this connection, which will decide.
+    // A concurrent handshake has changed this node's cluster. That also started a new handshake on
+    // this connection, which will decide.
     if (clusterId.stored !== sent.stored) return
     peer.greeting = other
     peer.knowsSecret = knowsSecret
     ownGreeting.noteExposure(peer, other)
-    // Neither node has a cluster id yet. The verdict stays open until one of them gets an id, and repeats the handshake.
+    // Neither node has a cluster id yet. The verdict stays open until one of them gets an id, and
+    // repeats the handshake.
     if (comparison.is === 'waiting') return clusterId.noteWaitingPeer(other.founder)
 
     peer.decide('admitted')
     if (speaksHalley && !other.isEmpty) clusterId.noteData()
     this.#updateOwnRole(peer, own, other)
-    // A joining node cannot wait until the peer is enrolled: without an id, it would admit nodes of two different clusters.
+    // A joining node cannot wait until the peer is enrolled: without an id, it would admit nodes of
+    // two different clusters.
     if (comparison.adoptsId && !isSameCluster(own, other)) clusterId.adopt(peer, other)
     else if (peer.isEnrolled) clusterId.agreeWith(peer, other, () => ownGreeting.composeFor(peer))
     this.#compareSettings(peer, own, other)
@@ -213,7 +222,10 @@ export class Handshakes {
     return knowsSecret
   }
 
-  /** Records whether each of the two nodes takes the other for a visiting node (membership/src/overlay/roles.ts). */
+  /**
+   * Records whether each of the two nodes takes the other for a visiting node
+   * (membership/src/overlay/roles.ts).
+   */
   #noteRoles(peer: PeerState, own: Greeting, other: Greeting): void {
     const { peers, events } = this.#parts
     peer.seesVisitor = isVisitorBy(own, other)
@@ -227,7 +239,8 @@ export class Handshakes {
   #updateOwnRole(peer: PeerState, own: Greeting, other: Greeting): void {
     const { role, vote, exclusion } = this.#parts
     if (!role.isDecided && own.role === 'newcomer') {
-      // The vote comes before the role is set below. A node with the wrong quorum must stay a visiting node, however short its probation is.
+      // The vote comes before the role is set below. A node with the wrong quorum must stay a
+      // visiting node, however short its probation is.
       vote?.joined(other.agreed)
       exclusion.check()
     }
@@ -235,12 +248,16 @@ export class Handshakes {
     if (peer.seesVisitor !== role.isVisitor) this.repeat((one) => one === peer)
   }
 
-  /** Reports the differences that are no reason to refuse, so that a setting can change node by node. */
+  /**
+   * Reports the differences that are no reason to refuse, so that a setting can change node by
+   * node.
+   */
   #compareSettings(peer: PeerState, own: Greeting, other: Greeting): void {
     const { exclusion, mismatches, role } = this.#parts
     // A new peer has no vote until it is enrolled.
     if (peer.isEnrolled) exclusion.check()
-    // The requests of a visiting node use the homes' quorum, so its own may differ. A node on probation still reports the difference itself.
+    // The requests of a visiting node use the homes' quorum, so its own may differ. A node on
+    // probation still reports the difference itself.
     if (!role.mayStore || other.role === 'visitor') return
     const report = (clash: GreetingMismatch) =>
       mismatches.report(peer.id, clash, explainMismatch(clash, own, other, peer.description))

@@ -1,11 +1,13 @@
-// The introduction, with which two nodes begin their handshake (handshakes.ts). It carries what libp2p's identify protocol would, such as the node's addresses and
-// protocols. That saves two streams, and two signatures with their checks.
+// The introduction, with which two nodes begin their handshake (handshakes.ts). It carries what
+// libp2p's identify protocol would, such as the node's addresses and protocols. That saves two
+// streams, and two signatures with their checks.
 //
 //   A ── /halley/meeting/2.0.0, introduction ──► B
 //   A ◄─────────────────────── introduction ──── B        the greetings follow on the same stream
 //
-// Identify is still used with a peer that lacks this protocol, and if the embedding program of either node runs protocols or listens for
-// `peer:identify`. It may need all that identify tells. The handshake does not wait for that.
+// Identify is still used with a peer that lacks this protocol, and if the embedding program of
+// either node runs protocols or listens for `peer:identify`. It may need all that identify tells.
+// The handshake does not wait for that.
 import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
@@ -18,7 +20,10 @@ import { forUnverifiedAddresses } from '../libp2p/transient-peers.ts'
 import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
 
-/** How long a node waits for the dialler to open any stream, before it identifies the dialler itself. A busy one may take seconds. */
+/**
+ * How long a node waits for the dialler to open any stream, before it identifies the dialler
+ * itself. A busy one may take seconds.
+ */
 const WAIT_MS = 5_000
 /** What identify reports for every node. */
 const PROTOCOL_VERSION = 'ipfs/0.1.0'
@@ -38,9 +43,14 @@ export class Introductions {
   readonly #host: Host
   readonly #agent: string
   readonly #timeoutMs: number
-  /** For each inbound connection: resolves to its introduction, or to undefined if none is coming. */
+  /**
+   * For each inbound connection: resolves to its introduction, or to undefined if none is coming.
+   */
   readonly #awaited = new WeakMap<Connection, PromiseWithResolvers<Introduced | undefined>>()
-  /** The connections on which an introduction has failed. A peer without the protocol may reset the stream before its refusal is read. */
+  /**
+   * The connections on which an introduction has failed. A peer without the protocol may reset the
+   * stream before its refusal is read.
+   */
   readonly #failed = new WeakSet<Connection>()
   #ownListeners = 0
 
@@ -60,7 +70,8 @@ export class Introductions {
   }
 
   /**
-   * To be called when a connection opens. Resolves to undefined if the peer does not introduce itself.
+   * To be called when a connection opens. Resolves to undefined if the peer does not introduce
+   * itself.
    * @param onSent called when a dialler has sent its own introduction
    */
   async begin(connection: Connection, onSent?: OnSent): Promise<Introduced | undefined> {

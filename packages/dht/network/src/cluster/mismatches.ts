@@ -1,5 +1,5 @@
-// Tells the operator of peers whose cluster or settings differ from this node's. A refused peer keeps redialling, so each mismatch is
-// reported only once for as long as it keeps recurring.
+// Tells the operator of peers whose cluster or settings differ from this node's. A refused peer
+// keeps redialling, so each mismatch is reported only once for as long as it keeps recurring.
 import { steadyMs } from '@halley/clock'
 import type { ClusterClash, NodeId } from '../port.ts'
 import type { MismatchKind, MismatchText } from './greeting.ts'

@@ -1,7 +1,7 @@
 // Composes what this node says about itself in a handshake. greeting.ts explains each field.
 //
-// One field is kept here: whether the node is exposed, which means that strangers can reach it, at its own addresses or through a peer.
-// Invariant: a node that is exposed stays so until it stops.
+// One field is kept here: whether the node is exposed, which means that strangers can reach it, at
+// its own addresses or through a peer. Invariant: a node that is exposed stays so until it stops.
 import { randomBytes } from 'node:crypto'
 import { defined } from '@halley/model'
 import type { ClusterId } from './cluster-id.ts'
@@ -30,7 +30,10 @@ export class OwnGreeting {
     return this.#parts.options.secretOptional === true ? 'optional' : 'required'
   }
 
-  /** @param found the peer's greeting, if this node used to meet its own cluster at the peer's address */
+  /**
+   * @param found the peer's greeting, if this node used to meet its own cluster at the peer's
+   *   address
+   */
   composeFor(peer: PeerState, found?: Greeting): Greeting {
     const { name, placement, quorum, graceMs, isEmpty } = this.#parts.options
     const { stored, isFounder, candidate } = this.#clusterId
@@ -58,12 +61,16 @@ export class OwnGreeting {
     const { id, isShared } = this.#clusterId.stored
     // A node whose data folder has no id follows a node that it knew before.
     if (isShared) return id === NO_CLUSTER_ID && known.has(peer.id)
-    // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
-    // configured on some other node would be enough to merge this node's objects into that cluster.
+    // A node that has always been alone joins another cluster only if it dialled that cluster, or
+    // has no objects. Otherwise a wrong address configured on some other node would be enough to
+    // merge this node's objects into that cluster.
     return id === undefined || peer.connection.direction === 'outbound' || isEmpty()
   }
 
-  /** An exposed peer exposes this node, which tells its other peers. So does a peer with a public address. */
+  /**
+   * An exposed peer exposes this node, which tells its other peers. So does a peer with a public
+   * address.
+   */
   noteExposure(peer: PeerState, other: Greeting): void {
     const { exposure, placement } = this.#parts.options
     if (this.#isExposed || exposure === undefined || other.secret === 'required') return

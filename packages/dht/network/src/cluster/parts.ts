@@ -20,7 +20,10 @@ export interface AccessParts {
   readonly events: AccessEvents
   /** Whether this node is a home or a visiting node. */
   readonly role: OwnRole
-  /** The peers' vote on N, R and W (dht/model/src/quorum-vote.ts). Undefined if the node has no quorum settings. */
+  /**
+   * The peers' vote on N, R and W (dht/model/src/quorum-vote.ts). Undefined if the node has no
+   * quorum settings.
+   */
   readonly vote: QuorumVote | undefined
   /** The keys of the cluster's secrets (secret.ts). */
   readonly keys: readonly Uint8Array[]

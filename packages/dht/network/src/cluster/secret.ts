@@ -1,11 +1,15 @@
 // Proves to another node that this one knows the cluster secret, without revealing it.
 //
-// A proof is an HMAC over the handshake's transcript: the peer ids, which the encrypted connection has verified, and both greetings with
-// their random nonces. So it cannot be replayed on another connection or to another node, or be reflected. The dialler sends its proof
-// first, so an attacker who dials a node gets nothing against which to guess secrets offline.
+// A proof is an HMAC over the handshake's transcript: the peer ids, which the encrypted connection
+// has verified, and both greetings with their random nonces. So it cannot be replayed on another
+// connection or to another node, or be reflected. The dialler sends its proof first, so an attacker
+// who dials a node gets nothing against which to guess secrets offline.
 import { createHmac, hkdfSync, scryptSync, timingSafeEqual } from 'node:crypto'
 
-/** The maximum number of secrets of one node. It needs more than one while the secret is being rotated. */
+/**
+ * The maximum number of secrets of one node. It needs more than one while the secret is being
+ * rotated.
+ */
 export const MAX_SECRETS = 4
 
 /** The transcript of a handshake. The initiator comes first. */
@@ -19,7 +23,10 @@ export function keyOf(secret: string): Uint8Array {
   return scryptSync(secret, 'secret of a halley cluster', 32)
 }
 
-/** The pre-shared key of the datagrams. Noise's key must serve no other algorithm (section 14 of its specification), and `key` signs the proofs. */
+/**
+ * The pre-shared key of the datagrams. Noise's key must serve no other algorithm (section 14 of its
+ * specification), and `key` signs the proofs.
+ */
 export function datagramKeyOf(key: Uint8Array): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', key, '', 'halley datagram key 1', 32))
 }

@@ -1,5 +1,5 @@
-// The peers whose word about the cluster counts even without a secret: those that this node knew at its last stop, and those that have
-// answered at a bootstrap address, which the operator chose.
+// The peers whose word about the cluster counts even without a secret: those that this node knew at
+// its last stop, and those that have answered at a bootstrap address, which the operator chose.
 import type { NodeId } from '../port.ts'
 
 export class TrustedPeers {

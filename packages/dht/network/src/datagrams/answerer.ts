@@ -1,5 +1,6 @@
-// Answers the lookups that arrive as datagrams. It keeps nothing about an asker, and is silent towards whatever it does not accept: an
-// honest asker then dials. The cheap checks come first, so that a flood takes a bounded share of the CPU.
+// Answers the lookups that arrive as datagrams. It keeps nothing about an asker, and is silent
+// towards whatever it does not accept: an honest asker then dials. The cheap checks come first, so
+// that a flood takes a bounded share of the CPU.
 import type { KeyObject } from 'node:crypto'
 import { LruMap, type Millis, TokenBucket } from '@halley/model'
 import { sourceOf } from '../shares.ts'
@@ -14,7 +15,10 @@ import {
   withoutHeader
 } from './packets.ts'
 
-/** The key exchanges that all askers may cause, and those of one address. With its answer, one takes less than a millisecond. */
+/**
+ * The key exchanges that all askers may cause, and those of one address. With its answer, one takes
+ * less than a millisecond.
+ */
 export const RATES = {
   all: { size: 250, gain: 250, everyMs: 1_000 },
   source: { size: 100, gain: 50, everyMs: 1_000 }

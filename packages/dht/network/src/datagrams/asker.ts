@@ -1,7 +1,8 @@
 // Asks one node by datagram, and repeats what seems lost.
 //
-// Each exchange has a socket of its own. So the system drops packets from other addresses, and reports at once a closed port or a missing
-// route. And a question opens no way through this node's firewall to its own port, which would make that seem open to the asked node alone.
+// Each exchange has a socket of its own. So the system drops packets from other addresses, and
+// reports at once a closed port or a missing route. And a question opens no way through this node's
+// firewall to its own port, which would make that seem open to the asked node alone.
 import { createSocket } from 'node:dgram'
 import { channel } from 'node:diagnostics_channel'
 import { isIPv6 } from 'node:net'
@@ -17,13 +18,22 @@ import {
   withHeader
 } from './packets.ts'
 
-/** How often a question is sent. The caller is told that the answer is overdue when it is sent for the last time. */
+/**
+ * How often a question is sent. The caller is told that the answer is overdue when it is sent for
+ * the last time.
+ */
 const TRIES = 3
-/** The pause between two tries is twice the usual round trip, within these bounds. Nobody waits for a test. */
+/**
+ * The pause between two tries is twice the usual round trip, within these bounds. Nobody waits for
+ * a test.
+ */
 const PAUSE_MS = { least: 75, most: 300, test: 1_500 }
 /** The weight of a new round trip in the usual one, as in TCP. */
 const GAIN = 1 / 8
-/** After so many overdue answers in a row, UDP does not seem to pass. Each answer is then overdue at once, until one arrives. */
+/**
+ * After so many overdue answers in a row, UDP does not seem to pass. Each answer is then overdue at
+ * once, until one arrives.
+ */
 const MISSES = 4
 
 /** The lab takes each socket from here, to emulate distance. */
@@ -43,10 +53,16 @@ export interface Exchange {
 export class Asker {
   #roundTripMs: number | undefined
   #misses = MISSES
-  /** The number of pieces of the last report. As many are asked for at once, because the nodes of a network have similar addresses. One odd node adds only one. */
+  /**
+   * The number of pieces of the last report. As many are asked for at once, because the nodes of a
+   * network have similar addresses. One odd node adds only one.
+   */
   #pieces = 1
 
-  /** Resolves to the answers that make up the node's report, or to undefined if they have not arrived. Never rejects. */
+  /**
+   * Resolves to the answers that make up the node's report, or to undefined if they have not
+   * arrived. Never rejects.
+   */
   async ask({
     self,
     to,
@@ -67,7 +83,10 @@ export class Asker {
     const answers: Uint8Array[] = []
     let pieces = position === undefined ? 1 : this.#pieces
     let timer: NodeJS.Timeout | undefined
-    /** How many more packets are read. Each costs key exchanges, so a question pays only for its answer and one duplicate. */
+    /**
+     * How many more packets are read. Each costs key exchanges, so a question pays only for its
+     * answer and one duplicate.
+     */
     let credit = 0
     const missing = (): number[] => [...Array(pieces).keys()].filter((piece) => !answers[piece])
     const send = (piece: number): void => {

@@ -1,11 +1,13 @@
-// Lookups by UDP, which cost a small part of a connection. This file knows who can be asked in that way, and connects the asker and the
-// answerer with the rest of the node.
+// Lookups by UDP, which cost a small part of a connection. This file knows who can be asked in that
+// way, and connects the asker and the answerer with the rest of the node.
 //
-//   1. A node answers at the UDP ports that have the numbers of its TCP ports (ports.ts). In a small network, those on loopback are neither opened
-//      nor tested.
-//   2. It names a home to others with a /udp address only if that has passed a test, so nobody waits for a closed port. The node that accepts a
-//      connection always tests. The one that dials takes another's word, until a question goes unanswered.
-//   3. A home that answers a lookup enters the roster like a peer whose idle connection was closed. The first message to it dials.
+//   1. A node answers at the UDP ports that have the numbers of its TCP ports (ports.ts). In a
+//      small network, those on loopback are neither opened nor tested.
+//   2. It names a home to others with a /udp address only if that has passed a test, so nobody
+//      waits for a closed port. The node that accepts a connection always tests. The one that dials
+//      takes another's word, until a question goes unanswered.
+//   3. A home that answers a lookup enters the roster like a peer whose idle connection was closed.
+//      The first message to it dials.
 import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
@@ -36,13 +38,25 @@ import { decodeAnswers, prologueOf, type Report, unlessThrown } from './packets.
 /** How long a test waits. */
 const TEST_MS = 5_000
 const UNANSWERED = 256
-/** At this interval one of the peers that have failed their test is tested again, because its port may have been opened. */
+/**
+ * At this interval one of the peers that have failed their test is tested again, because its port
+ * may have been opened.
+ */
 const RETEST_MS = 30_000
-/** A peer on loopback opens its port only when it has met enough homes. So its test is repeated sooner, with a backoff from this pause. */
+/**
+ * A peer on loopback opens its port only when it has met enough homes. So its test is repeated
+ * sooner, with a backoff from this pause.
+ */
 const FIRST_RETEST_MS = 500
-/** This node's port seems closed if so many peers have connected since the last question, and that is so long ago. */
+/**
+ * This node's port seems closed if so many peers have connected since the last question, and that
+ * is so long ago.
+ */
 const CLOSED_AFTER = { peers: 16, ms: 600_000 }
-/** This node's addresses are cached for so long. libp2p parses them, and may list the machine's interfaces, each time that it is asked. */
+/**
+ * This node's addresses are cached for so long. libp2p parses them, and may list the machine's
+ * interfaces, each time that it is asked.
+ */
 const OWN_ADDRESSES_MS = 5_000
 const NO_SECRET = new Uint8Array(KEY_BYTES)
 const datagramKeys = new WeakMap<Uint8Array, Uint8Array>()
@@ -50,12 +64,18 @@ const datagramKeys = new WeakMap<Uint8Array, Uint8Array>()
 /** An address of plain TCP: its kind of host, the host, and the port. */
 const TCP = /^\/(ip|dns)[46]?\/([^/]+)\/tcp\/(\d+)(?:\/p2p\/\w+)?$/
 
-/** A liar could otherwise aim a question at all machines of the asker's network. The system itself refuses broadcasts. */
+/**
+ * A liar could otherwise aim a question at all machines of the asker's network. The system itself
+ * refuses broadcasts.
+ */
 const MULTICAST = new BlockList()
 MULTICAST.addSubnet('224.0.0.0', 4, 'ipv4')
 MULTICAST.addSubnet('ff00::', 8, 'ipv6')
 
-/** Converting a key takes as long as a key exchange, and lookups ask the same nodes again and again. Undefined for a node without an Ed25519 key. */
+/**
+ * Converting a key takes as long as a key exchange, and lookups ask the same nodes again and again.
+ * Undefined for a node without an Ed25519 key.
+ */
 const staticKeyOfNode = memoize(1_024, (id: NodeId) => {
   const peer = parsedPeerId(id)
   return peer.type === 'Ed25519' ? unlessThrown(() => staticKeyOf(peer.publicKey.raw)) : undefined
@@ -110,7 +130,10 @@ export class Datagrams {
     return answer
   }
 
-  /** The port that this node's operator should open. In a small network all nodes are connected anyway. */
+  /**
+   * The port that this node's operator should open. In a small network all nodes are connected
+   * anyway.
+   */
   get closedPort(): number | undefined {
     const { roster, host } = this.#init
     const { atMs, peersSince } = this.#lastQuestion
@@ -123,7 +146,10 @@ export class Datagrams {
     return listenersIn(host.getMultiaddrs().map(String))[0]?.port
   }
 
-  /** A home is connected, or has new addresses. It is tested only at the IP address of its connection, so it cannot aim the test at others. */
+  /**
+   * A home is connected, or has new addresses. It is tested only at the IP address of its
+   * connection, so it cannot aim the test at others.
+   */
   onHome(connection: Connection, addresses: readonly string[]): void {
     const { roster, named, presence } = this.#init
     if (this.#isSmall && roster.size >= this.#init.smallNetwork) this.#grow()
@@ -142,7 +168,10 @@ export class Datagrams {
     else void this.#test(connection)
   }
 
-  /** Resolves to the nodes that a home knows near a position, or to undefined if it has to be asked on a stream. Never rejects. */
+  /**
+   * Resolves to the nodes that a home knows near a position, or to undefined if it has to be asked
+   * on a stream. Never rejects.
+   */
   async ask(
     id: NodeId,
     key: Uint8Array,
@@ -278,7 +307,10 @@ export function isPlainTcp(address: string): boolean {
   return TCP.test(address)
 }
 
-/** Where a node with these addresses may take datagrams. If it needs a relay, then only at the public ones, which it has proved. */
+/**
+ * Where a node with these addresses may take datagrams. If it needs a relay, then only at the
+ * public ones, which it has proved.
+ */
 function listenersIn(addresses: readonly string[]): (Endpoint & { readonly isName: boolean })[] {
   const open = addresses.some(isRelayed) ? addresses.filter(isPublic) : addresses
   return open.flatMap((address) => {

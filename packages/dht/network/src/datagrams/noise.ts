@@ -1,10 +1,12 @@
-// Encrypts one question and its answer, as the two messages of the handshake Noise_NKpsk0_25519_ChaChaPoly_SHA256
-// (https://noiseprotocol.org/noise.html). libp2p's Noise has only the pattern XX, which takes a further message.
+// Encrypts one question and its answer, as the two messages of the handshake
+// Noise_NKpsk0_25519_ChaChaPoly_SHA256 (https://noiseprotocol.org/noise.html). libp2p's Noise has
+// only the pattern XX, which takes a further message.
 //
 //     ── psk, e, es ──►     only the asked node can read the question, and only if both have the pre-shared key
 //     ◄───── e, ee ──       only that node can have written the answer
 //
-// The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519, so a peer id is all that an asker needs.
+// The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519,
+// so a peer id is all that an asker needs.
 import {
   createHmac,
   createPrivateKey,
@@ -49,7 +51,10 @@ export function staticSecretOf(privateKey: Uint8Array): KeyObject {
   return createPrivateKey({ key, format: 'jwk' })
 }
 
-/** `readAnswer` throws for anything but the answer, and may then be called again. @throws Error if the static key is invalid */
+/**
+ * `readAnswer` throws for anything but the answer, and may then be called again.
+ * @throws Error if the static key is invalid
+ */
 export function writeQuestion(terms: Terms, payload: Uint8Array) {
   const { message, state, ephemeral } = write(begin(terms), terms.staticKey, payload)
   return { message, readAnswer: (answer: Uint8Array) => read(state, ephemeral, answer).payload }
@@ -99,7 +104,10 @@ function mixKeys(before: State, ephemeralKey: Uint8Array, shared: Uint8Array) {
   return { ck, key: hmac(secret, Uint8Array.of(...ck, 2)), h: mixHash(before.h, ephemeralKey) }
 }
 
-/** Noise's HKDF as far as its first output, the next chaining key. `getHKDF` derives all three, of which a message uses half. */
+/**
+ * Noise's HKDF as far as its first output, the next chaining key. `getHKDF` derives all three, of
+ * which a message uses half.
+ */
 function chain(ck: Uint8Array, material: Uint8Array) {
   const secret = hmac(ck, material)
   return { ck: hmac(secret, Uint8Array.of(1)), secret }
@@ -109,7 +117,10 @@ function hmac(key: Uint8Array, data: Uint8Array): Uint8Array {
   return createHmac('sha256', key).update(data).digest()
 }
 
-/** The private key stays a key object, because importing it again would take as long as generating it. Node's types lack this form. */
+/**
+ * The private key stays a key object, because importing it again would take as long as generating
+ * it. Node's types lack this form.
+ */
 function generateKeys() {
   const generate = generateKeyPairSync as (type: 'x25519', options: object) => unknown
   const pair = generate('x25519', { publicKeyEncoding: { format: 'jwk' } }) as {

@@ -1,11 +1,14 @@
 // The bytes of a lookup by datagram. noise.ts encrypts the parts in brackets.
 //
 //     question   1 · check (16) · [ number of the piece (1) · position (32) · zeros ]
-//     answer     [ number of pieces (1) · CRC-32 of the report (4) · a piece of the report · zeros ]
-//     report     deflated: state (1) · agent · the node's own addresses · the nearest nodes, as in kad-messages.ts
+//     answer     [ number of pieces (1) · CRC-32 of the report (4) · a piece of the report · zeros
+//                ]
+//     report     deflated: state (1) · agent · the node's own addresses · the nearest nodes, as in
+//                kad-messages.ts
 //
-// Both have PACKET_BYTES, so a forged source address gets no more than was sent, and sizes tell an eavesdropper nothing. A report usually is one
-// piece. Each further piece takes a question of its own. A node that is no home answers with no pieces.
+// Both have PACKET_BYTES, so a forged source address gets no more than was sent, and sizes tell an
+// eavesdropper nothing. A report usually is one piece. Each further piece takes a question of its
+// own. A node that is no home answers with no pieces.
 import { createHmac } from 'node:crypto'
 import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib'
 import type { KnownPeer } from '@halley/membership'
@@ -27,7 +30,10 @@ const PIECE_BYTES = PACKET_BYTES - NOISE_BYTES - PIECE_AT
 const REPORT_BYTES = 32 * 1024
 const AGENT_BYTES = 128
 const STATES = [undefined, 'empty', 'late'] as const
-/** zlib's defaults would take 256 KB for each call. A higher level gains nothing, because a report is mostly keys. */
+/**
+ * zlib's defaults would take 256 KB for each call. A higher level gains nothing, because a report
+ * is mostly keys.
+ */
 const SMALL = { level: 1, windowBits: 12, memLevel: 5, chunkSize: 2_048 }
 
 export interface Question {
@@ -49,8 +55,8 @@ export function prologueOf(id = '', name = ''): Buffer {
 }
 
 /**
- * The check lets a node drop stray packets without a key exchange, like WireGuard's `mac1`. It does not depend on the secret, because an
- * eavesdropper could then test guesses.
+ * The check lets a node drop stray packets without a key exchange, like WireGuard's `mac1`. It does
+ * not depend on the secret, because an eavesdropper could then test guesses.
  */
 function headerOf({ prologue, staticKey }: Omit<Terms, 'psk'>, message: Uint8Array): Buffer {
   const check = createHmac('sha256', staticKey).update(prologue).update(message).digest()
@@ -126,7 +132,10 @@ export function decodeAnswers(answers: readonly Uint8Array[]): Report | undefine
   }
 }
 
-/** Peers choose the keys and the bytes, so an error of the cryptography or of a parser counts as no answer. */
+/**
+ * Peers choose the keys and the bytes, so an error of the cryptography or of a parser counts as no
+ * answer.
+ */
 export function unlessThrown<T>(attempt: () => T): T | undefined {
   try {
     return attempt()

@@ -1,14 +1,18 @@
-// The UDP ports of a node, which have the numbers of its TCP ports. The node can do without them, so a port that another program has is
-// reported, and tried again.
+// The UDP ports of a node, which have the numbers of its TCP ports. The node can do without them,
+// so a port that another program has is reported, and tried again.
 //
-// A port on loopback stays with the embedding program until the network is too large to connect everybody, because nothing needs it sooner.
+// A port on loopback stays with the embedding program until the network is too large to connect
+// everybody, because nothing needs it sooner.
 
 import { messageOf } from '../errors.ts'
 import type { Endpoint } from '../reach/messages.ts'
 import { isLoopbackIp } from '../reach/own-networks.ts'
 import { listenUdp, type UdpListener, type UdpReceiver } from '../udp.ts'
 
-/** This is long enough for a program that reserves a port while the node starts, and then opens it again. */
+/**
+ * This is long enough for a program that reserves a port while the node starts, and then opens it
+ * again.
+ */
 const RETRY_MS = 15_000
 
 export interface PortsParent {

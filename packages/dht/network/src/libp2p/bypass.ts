@@ -1,16 +1,21 @@
-// Lets the small writes of a stream bypass yamux, inside the same connection and Noise session. A write otherwise passes three buffered streams
-// and an event at each, on both ends, which costs more than its encryption.
+// Lets the small writes of a stream bypass yamux, inside the same connection and Noise session. A
+// write otherwise passes three buffered streams and an event at each, on both ends, which costs
+// more than its encryption.
 //
 //   link ──► yamux's stream ──► yamux ──► encrypted stream ──► transport
 //     └───────────── bypass ───────────────────┘
 //
-// A side message (encrypter.ts) has the number of a yamux stream in four bytes, and then bytes of that stream. The stream itself still opens,
-// ends and fails as usual. Three rules keep what it promises:
+// A side message (encrypter.ts) has the number of a yamux stream in four bytes, and then bytes of
+// that stream. The stream itself still opens, ends and fails as usual. Three rules keep what it
+// promises:
 //
-//   1. Invitation. A writer uses the bypass only when the stream's reader has invited it, with a side message that has no bytes. A reader
-//      invites only a peer that knows side messages, and only while it reads.
-//   2. Order. A write takes the bypass only if nothing waits in the layers that it skips. The reader keeps the order of arrival (../links/frames.ts).
-//   3. Backpressure. While the transport is full, writes go through the stream, which then asks its writer to wait.
+//   1. Invitation. A writer uses the bypass only when the stream's reader has invited it, with a
+//      side message that has no bytes. A reader invites only a peer that knows side messages, and
+//      only while it reads.
+//   2. Order. A write takes the bypass only if nothing waits in the layers that it skips. The
+//      reader keeps the order of arrival (../links/frames.ts).
+//   3. Backpressure. While the transport is full, writes go through the stream, which then asks its
+//      writer to wait.
 import type { MessageStream, Stream } from '@libp2p/interface'
 
 /** An encrypted connection that carries side messages. */
@@ -27,7 +32,10 @@ const NUMBER_BYTES = 4
 /** Larger writes gain little, and count against the stream's window. */
 export const BYPASS_BYTES = 16 * 1024
 
-/** A reader invites its peer after this many reads, so a stream that carries one request costs no further message. */
+/**
+ * A reader invites its peer after this many reads, so a stream that carries one request costs no
+ * further message.
+ */
 export const READS_BEFORE_INVITATION = 16
 
 const NO_BYTES = new Uint8Array(0)

@@ -1,5 +1,6 @@
-// The streams of swarms (`topics.join`), behind an interface that the test network also implements. To the rest of this package they are streams
-// of the embedding program: they outlast a silence, need the cluster's secret, and are delivered at a stop.
+// The streams of swarms (`topics.join`), behind an interface that the test network also implements.
+// To the rest of this package they are streams of the embedding program: they outlast a silence,
+// need the cluster's secret, and are delivered at a stop.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -12,7 +13,10 @@ import { carriesProgram, isLive, isStalled, onStall } from './stalls.ts'
 import { storedPeer } from './transient-peers.ts'
 import { hasUnconfirmedWrites } from './unconfirmed.ts'
 
-/** An ordered stream of bytes to an authenticated peer. No method throws: a failure shows as the end of the stream. */
+/**
+ * An ordered stream of bytes to an authenticated peer. No method throws: a failure shows as the end
+ * of the stream.
+ */
 export interface Channel {
   readonly peer: string
   /** False if it leads through a relay. */
@@ -47,13 +51,18 @@ export interface Channels {
 export const STREAMS = 1_024
 /** How long a connection stays after its last channel, in case another follows. */
 const LINGER_MS = 5_000
-/** A peer that crashes sends no reset on a punched connection. The node's own heartbeats would take half a minute to notice. */
+/**
+ * A peer that crashes sends no reset on a punched connection. The node's own heartbeats would take
+ * half a minute to notice.
+ */
 const PING_MS = 5_000
 const SILENT_MS = 10_000
 
 /** @param isHome whether the node itself has use for a connection to the peer */
 export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean): Channels {
-  /** The peers that were dialled only for a channel, each with the timer that ends its connections. */
+  /**
+   * The peers that were dialled only for a channel, each with the timer that ends its connections.
+   */
   const dialled = new Map<string, NodeJS.Timeout>()
   const direct = (peer: PeerId): Connection | undefined =>
     host.getConnections(peer).find(isOpenAndDirect)
@@ -63,7 +72,8 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
     dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer, isRepeat), LINGER_MS).unref())
   }
 
-  // Nothing else closes the connections between visiting nodes, so each peer that was ever tried would keep one, and a place at a relay.
+  // Nothing else closes the connections between visiting nodes, so each peer that was ever tried
+  // would keep one, and a place at a relay.
   async function closeIfUnused(peer: PeerId, isRepeat: boolean): Promise<void> {
     const isTagged = ((await storedPeer(host.peerStore, peer))?.tags.size ?? 0) > 0
     const connections = host.getConnections(peer)
@@ -71,7 +81,8 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
     dialled.delete(`${peer}`)
     if (isTagged || isHome(`${peer}`) || connections.length === 0) return
     for (const one of connections) one.close().catch((error: Error) => hangUp(one, error.message))
-    // A hole punch or a ping that is in flight may open another connection. A peer that comes back again needs this node.
+    // A hole punch or a ping that is in flight may open another connection. A peer that comes back
+    // again needs this node.
     if (!isRepeat) closeLater(peer, true)
   }
 
@@ -87,7 +98,10 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
 
   const watched = new WeakSet<Connection>()
 
-  /** Pings the connection for as long as it has channels, and until their last bytes are confirmed. It cannot be closed before that. */
+  /**
+   * Pings the connection for as long as it has channels, and until their last bytes are confirmed.
+   * It cannot be closed before that.
+   */
   async function watch(connection: Connection): Promise<void> {
     watched.add(connection)
     for (;;) {

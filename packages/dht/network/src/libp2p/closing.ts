@@ -1,5 +1,5 @@
-// Closes the connections of a node that stops. It first delivers what the program has written. Then the relayed connections end, because their
-// last frames travel on the others.
+// Closes the connections of a node that stops. It first delivers what the program has written. Then
+// the relayed connections end, because their last frames travel on the others.
 import { once } from 'node:events'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
@@ -16,11 +16,15 @@ const CLOSE_MS = 300
 /** A delivery checks its progress at this interval. */
 const CHECK_MS = 1_000
 /**
- * How long a delivery waits for a peer that reads nothing, or is silent. That is short, because a user or a supervisor waits for the stop. Only for
- * a stream that is owed (unconfirmed.ts) does it wait out a gap.
+ * How long a delivery waits for a peer that reads nothing, or is silent. That is short, because a
+ * user or a supervisor waits for the stop. Only for a stream that is owed (unconfirmed.ts) does it
+ * wait out a gap.
  */
 const PATIENCE_MS = 3_000
-/** How long a delivery may take in all, so that a peer which reads slowly cannot hold up a stop. That is 15 MB at 1 Mbit/s. */
+/**
+ * How long a delivery may take in all, so that a peer which reads slowly cannot hold up a stop.
+ * That is 15 MB at 1 Mbit/s.
+ */
 const DELIVERY_MS = 120_000
 /** What a machine keeps for a paused process, and what Node reads from a socket at once. */
 const ONE_READ_BYTES = 64 * 1024
@@ -34,7 +38,8 @@ export async function closeInOrder(
   host: Pick<Libp2p, 'getConnections'>,
   pauses: PauseChecks
 ): Promise<void> {
-  // A stalled connection has used up the usual patience. A delivery fails if the peer is gone, whose streams then end with an error.
+  // A stalled connection has used up the usual patience. A delivery fails if the peer is gone,
+  // whose streams then end with an error.
   await Promise.allSettled(
     host
       .getConnections()
@@ -57,7 +62,8 @@ async function deliverInTime(connection: Connection, pauses: PauseChecks): Promi
     () => hangUp(connection, 'the node stops before all bytes are read'),
     DELIVERY_MS
   )
-  // On a slow line, a ping waits behind a download, or behind the rest of a stream that was cut off.
+  // On a slow line, a ping waits behind a download, or behind the rest of a stream that was cut
+  // off.
   const needless = Promise.withResolvers<void>()
   const checks = setInterval(
     () => hasUnconfirmedWrites(connection) || needless.resolve(),
@@ -74,8 +80,9 @@ async function deliverInTime(connection: Connection, pauses: PauseChecks): Promi
 }
 
 /**
- * Whether a paused peer gets the last bytes from its machine, after this node has gone. It must read them all before it writes to the closed socket.
- * So they have to be few, and no stream may be open on which it could report its progress.
+ * Whether a paused peer gets the last bytes from its machine, after this node has gone. It must
+ * read them all before it writes to the closed socket. So they have to be few, and no stream may be
+ * open on which it could report its progress.
  */
 function mayLeaveToMachine(connection: Connection): boolean {
   const isDone = (stream: Stream): boolean =>
@@ -87,8 +94,8 @@ function mayLeaveToMachine(connection: Connection): boolean {
 }
 
 /**
- * Waits until the peer has read the program's streams to their ends, which the answer to a ping proves. A peer that writes to a closed socket
- * gets an error, and loses what it has not read.
+ * Waits until the peer has read the program's streams to their ends, which the answer to a ping
+ * proves. A peer that writes to a closed socket gets an error, and loses what it has not read.
  */
 async function deliver(connection: Connection): Promise<void> {
   const streams = (): Stream[] => connection.streams.filter(isProgramStream)
@@ -103,12 +110,16 @@ async function deliver(connection: Connection): Promise<void> {
   }
   // A stream that cannot close is reset when the connection ends.
   void Promise.allSettled(streams().map((stream) => stream.close()))
-  // Yamux may let the first ping share the answer to an earlier one, which proves nothing about the bytes written since.
+  // Yamux may let the first ping share the answer to an earlier one, which proves nothing about the
+  // bytes written since.
   await roundTrip()
   await roundTrip()
 }
 
-/** A writer that is not done fills its stream again within a round trip. Its reader must not take that stream for complete. */
+/**
+ * A writer that is not done fills its stream again within a round trip. Its reader must not take
+ * that stream for complete.
+ */
 async function cutOffWriters(
   streams: readonly Stream[],
   roundTrip: () => Promise<void>
@@ -153,8 +164,9 @@ function carriesRelayed({ streams }: Connection): boolean {
 }
 
 /**
- * Waits until the relays have read all that was sent to them, which the answer to a ping proves. A relay that forwards a peer's bytes to a closed
- * socket gets an error, and loses what it has not read. That peer would take its streams for cut off.
+ * Waits until the relays have read all that was sent to them, which the answer to a ping proves. A
+ * relay that forwards a peer's bytes to a closed socket gets an error, and loses what it has not
+ * read. That peer would take its streams for cut off.
  */
 async function untilRead(connections: readonly Connection[]): Promise<void> {
   const signal = AbortSignal.timeout(CLOSE_MS)
@@ -164,7 +176,8 @@ async function untilRead(connections: readonly Connection[]): Promise<void> {
 }
 
 async function closeAll(connections: readonly Connection[]): Promise<void> {
-  // Without a limit libp2p would wait half a second for each connection that the other side has ended already.
+  // Without a limit libp2p would wait half a second for each connection that the other side has
+  // ended already.
   const signal = AbortSignal.timeout(CLOSE_MS)
   await Promise.allSettled(connections.map((connection) => connection.close({ signal })))
 }

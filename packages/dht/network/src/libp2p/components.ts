@@ -1,9 +1,13 @@
-// Replaces parts of the libp2p instance (the host) for a single service, such as identify or kad-dht. A service reaches the host only through the components
-// that its factory is given, so this needs no private member.
+// Replaces parts of the libp2p instance (the host) for a single service, such as identify or
+// kad-dht. A service reaches the host only through the components that its factory is given, so
+// this needs no private member.
 import type { StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { Components } from './types.ts'
 
-/** @param parts replace the components of their names, and need only the methods that the service calls */
+/**
+ * @param parts replace the components of their names, and need only the methods that the service
+ *   calls
+ */
 export function withParts<All extends object>(
   components: All,
   parts: { [Name in keyof All]?: Partial<All[Name]> }

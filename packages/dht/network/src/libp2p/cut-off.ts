@@ -1,5 +1,6 @@
-// Makes a stream that was cut off end with an error. When a connection ends, for whatever reason, yamux ends its streams as if the peer had closed
-// them. A reader would then take a part of a file for all of it.
+// Makes a stream that was cut off end with an error. When a connection ends, for whatever reason,
+// yamux ends its streams as if the peer had closed them. A reader would then take a part of a file
+// for all of it.
 //
 // A reset is used, and not an abort, because it leaves the reader the bytes that have arrived.
 import type { Stream, StreamMuxer } from '@libp2p/interface'
@@ -7,9 +8,10 @@ import { type AbstractStream, AbstractStreamMuxer } from '@libp2p/utils'
 import { isOwnProtocol } from '../protocol.ts'
 
 /**
- * To be called when the transport has ended, before yamux hears of it. A stream is cut off if it has unsent bytes, or if the peer has not
- * closed it. A reader gets no error if this node has closed the connection itself, as in a stop: it has cancelled its reads, and
- * cannot tell a file from a feed that never ends.
+ * To be called when the transport has ended, before yamux hears of it. A stream is cut off if it
+ * has unsent bytes, or if the peer has not closed it. A reader gets no error if this node has
+ * closed the connection itself, as in a stop: it has cancelled its reads, and cannot tell a file
+ * from a feed that never ends.
  */
 export function resetCutOff({ streams, status }: StreamMuxer): void {
   const isUnexpected = status === 'open'
@@ -19,8 +21,9 @@ export function resetCutOff({ streams, status }: StreamMuxer): void {
 }
 
 /**
- * Fails the program's streams that have unsent bytes when the peer says goodbye. Yamux then ends them at once, before the transport ends.
- * Halley's own streams are left alone, because a relay would drop the peer's last bytes after a reset.
+ * Fails the program's streams that have unsent bytes when the peer says goodbye. Yamux then ends
+ * them at once, before the transport ends. Halley's own streams are left alone, because a relay
+ * would drop the peer's last bytes after a reset.
  */
 export function resetUnsentAtPeersGoodbye(muxer: StreamMuxer): void {
   if (!(muxer instanceof AbstractStreamMuxer)) return
@@ -32,7 +35,10 @@ export function resetUnsentAtPeersGoodbye(muxer: StreamMuxer): void {
   }
 }
 
-/** To be called before this node says goodbye. Yamux does not wait for a stream that was closing already, so the peer would miss its last bytes. */
+/**
+ * To be called before this node says goodbye. Yamux does not wait for a stream that was closing
+ * already, so the peer would miss its last bytes.
+ */
 export function resetUnsent(streams: readonly Stream[]): void {
   for (const stream of resettable(streams)) {
     if (stream.writeBufferLength > 0)
@@ -47,7 +53,10 @@ export function cutOff(stream: Stream): void {
   stream.onRemoteReset()
 }
 
-/** To be called before a connection is aborted. A `close()` that waits for room would otherwise never settle. */
+/**
+ * To be called before a connection is aborted. A `close()` that waits for room would otherwise
+ * never settle.
+ */
 export function resetClosing(streams: readonly Stream[]): void {
   for (const stream of resettable(streams))
     if (stream.writeStatus === 'closing') stream.onRemoteReset()
@@ -57,7 +66,10 @@ function resettable(streams: readonly Stream[]): AbstractStream[] {
   return streams.filter(isResettable)
 }
 
-/** `instanceof` would miss the streams of a program's own multiplexer, because the package has its own copy of their class. */
+/**
+ * `instanceof` would miss the streams of a program's own multiplexer, because the package has its
+ * own copy of their class.
+ */
 function isResettable(stream: Stream): stream is AbstractStream {
   return 'sendReset' in stream && 'onRemoteReset' in stream
 }

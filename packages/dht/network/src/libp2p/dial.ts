@@ -6,12 +6,16 @@ import { isUnsupportedProtocol } from '../errors.ts'
 import { isLive } from './stalls.ts'
 import { withAdaptiveTimeout } from './timeouts.ts'
 
-/** A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
+/**
+ * A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are
+ * kept, because each keeps a pooled buffer alive.
+ */
 export const parsedPeerId = memoize(64, (id: string) => peerIdFromString(id))
 
 /**
- * Connects to a peer. libp2p tries the peer's addresses one at a time, and the first ones may be dead: internal or old addresses. Therefore
- * the dial continues after `options.signal` aborts, and the next call joins it.
+ * Connects to a peer. libp2p tries the peer's addresses one at a time, and the first ones may be
+ * dead: internal or old addresses. Therefore the dial continues after `options.signal` aborts, and
+ * the next call joins it.
  */
 export function dialPeer(
   libp2p: Pick<Libp2p, 'dial'>,
@@ -34,7 +38,10 @@ export function openStream(connection: Connection, protocol: string, ms: number)
   return withAdaptiveTimeout(ms, (signal) => connection.newStream(protocol, { signal }))
 }
 
-/** Opens a stream without waiting for the peer to accept it, which saves a round trip. Its reader has to wait instead (optimistic.ts). */
+/**
+ * Opens a stream without waiting for the peer to accept it, which saves a round trip. Its reader
+ * has to wait instead (optimistic.ts).
+ */
 export function proposeStream(
   connection: Connection,
   protocol: string,
@@ -45,7 +52,10 @@ export function proposeStream(
   )
 }
 
-/** Asks the peer whether it has a handler for the protocol. Rejects if it has not answered within `ms`. */
+/**
+ * Asks the peer whether it has a handler for the protocol. Rejects if it has not answered within
+ * `ms`.
+ */
 export async function speaks(
   connection: Connection,
   protocol: string,

@@ -1,10 +1,12 @@
-// Decides whether a connection is alive: it is dead if nothing at all arrives while a ping waits for its answer (`checkAlive`). Each connection is
-// checked regularly, which also measures its round trip. peers/silence.ts and reach/moves.ts ask for further checks. A connection that
-// carries a program's stream gets more time, as a stalled one (stalls.ts).
+// Decides whether a connection is alive: it is dead if nothing at all arrives while a ping waits
+// for its answer (`checkAlive`). Each connection is checked regularly, which also measures its
+// round trip. peers/silence.ts and reach/moves.ts ask for further checks. A connection that carries
+// a program's stream gets more time, as a stalled one (stalls.ts).
 //
-// libp2p's own monitor opens a stream for each ping, which takes a dozen messages and two updates of the peer store. And it pings all
-// connections at once, which stalls a node with twenty peers for a tenth of a second. These pings are single frames of the stream
-// multiplexer (yamux), and each connection begins at a random time.
+// libp2p's own monitor opens a stream for each ping, which takes a dozen messages and two updates
+// of the peer store. And it pings all connections at once, which stalls a node with twenty peers
+// for a tenth of a second. These pings are single frames of the stream multiplexer (yamux), and
+// each connection begins at a random time.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, StreamMessageEvent } from '@libp2p/interface'
@@ -18,14 +20,18 @@ import { afterAdaptiveTimeout } from './timeouts.ts'
 import { notePing } from './unconfirmed.ts'
 
 /**
- * A node with more connections than this pings one only when it has been silent for so many intervals, or when its round trip has to be
- * measured again. The end that has pinged last waits longer, so the two take turns.
+ * A node with more connections than this pings one only when it has been silent for so many
+ * intervals, or when its round trip has to be measured again. The end that has pinged last waits
+ * longer, so the two take turns.
  */
 const FEW_CONNECTIONS = 20
 const SILENT_FOR = { usually: 1.8, afterOwnPing: 2, jitter: 0.15 }
 const MEASURED_EVERY = 4
 
-/** A connection that has received this much carries more than small messages. It is a quarter of the smallest window. */
+/**
+ * A connection that has received this much carries more than small messages. It is a quarter of the
+ * smallest window.
+ */
 const BULK_BYTES = 64 * 1024
 
 /** Times a silence on a connection. Returns a function that cancels the call of `giveUp`. */
@@ -44,8 +50,9 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning, timer = PLAI
     beat(connection, tuning, isCrowded, closed.signal, timer).catch((error: unknown) =>
       connection.log('no more heartbeats - %e', error)
     )
-    // A connection with bulk data gets an early ping, because yamux widens its flow-control windows only once it knows the round trip. Other connections do
-    // not, since each widening costs a message.
+    // A connection with bulk data gets an early ping, because yamux widens its flow-control windows
+    // only once it knows the round trip. Other connections do not, since each widening costs a
+    // message.
     let bytes = 0
     const stopCounting = onBytesOf(connection, ({ data }) => {
       bytes += data.byteLength
@@ -66,13 +73,17 @@ interface CheckOptions {
   readonly isFinal?: boolean
 }
 
-/** Pings the peer, and stalls or closes the connection if it is silent for `timeoutMs` before the answer comes. Resolves to whether it is alive. */
+/**
+ * Pings the peer, and stalls or closes the connection if it is silent for `timeoutMs` before the
+ * answer comes. Resolves to whether it is alive.
+ */
 export async function checkAlive(
   connection: Connection,
   timeoutMs: number,
   { timer = PLAIN_TIMER, onBytes, onDead, isFinal = false }: CheckOptions = {}
 ): Promise<boolean> {
-  // The ping of a stalled connection has to stay pending, because yamux takes the answer to an abandoned one for a fault.
+  // The ping of a stalled connection has to stay pending, because yamux takes the answer to an
+  // abandoned one for a fault.
   const stalling: SilenceTimer = (_, ms, giveUp) =>
     timer(connection, ms, () =>
       stall(connection) ? connection.addEventListener('close', giveUp) : giveUp()
@@ -87,7 +98,10 @@ export async function checkAlive(
   }
 }
 
-/** Stalls the connection if it carries a program's stream that cannot be replaced. Returns whether it is stalled. */
+/**
+ * Stalls the connection if it carries a program's stream that cannot be replaced. Returns whether
+ * it is stalled.
+ */
 export function stall(connection: Connection): boolean {
   if (isStalled(connection)) return true
   if (connection.status !== 'open' || !isIrreplaceable(connection)) return false
@@ -99,8 +113,8 @@ export function stall(connection: Connection): boolean {
 }
 
 /**
- * Rejects if the connection is silent for `timeoutMs` before the answer comes. On a slow route the answer may wait much longer than that,
- * behind the data of streams.
+ * Rejects if the connection is silent for `timeoutMs` before the answer comes. On a slow route the
+ * answer may wait much longer than that, behind the data of streams.
  * @param onBytes called when anything arrives meanwhile
  */
 export async function ping(
@@ -131,13 +145,19 @@ export async function ping(
   }
 }
 
-/** Pings the peer only to confirm what was written. Whether the connection is dead is left to its heartbeats. */
+/**
+ * Pings the peer only to confirm what was written. Whether the connection is dead is left to its
+ * heartbeats.
+ */
 export async function confirmWrites(connection: Connection): Promise<void> {
   const endless: SilenceTimer = () => () => {}
   await Promise.allSettled([ping(connection, Number.POSITIVE_INFINITY, undefined, endless)])
 }
 
-/** Calls the listener whenever anything arrives on the connection. Returns a function that ends this. */
+/**
+ * Calls the listener whenever anything arrives on the connection. Returns a function that ends
+ * this.
+ */
 export function onBytesOf(
   connection: Connection,
   listener: (event: StreamMessageEvent) => void
@@ -147,7 +167,10 @@ export function onBytesOf(
   return () => below?.removeEventListener('message', listener)
 }
 
-/** A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of a stream takes a round trip, too. */
+/**
+ * A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of
+ * a stream takes a round trip, too.
+ */
 async function openStream(connection: Connection, signal: AbortSignal): Promise<void> {
   try {
     const stream = await connection.newStream(PING_PROTOCOL, {

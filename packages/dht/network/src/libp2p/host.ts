@@ -1,8 +1,9 @@
-// Configures and starts the libp2p instance (the host) that Halley runs on: its modules, and every setting that differs from libp2p's
-// defaults.
+// Configures and starts the libp2p instance (the host) that Halley runs on: its modules, and every
+// setting that differs from libp2p's defaults.
 //
-// There are no built-in bootstrap nodes or relays. The host dials only the addresses that the operator names and those of the nodes that it
-// meets there, and uses mDNS only if the operator asks for it.
+// There are no built-in bootstrap nodes or relays. The host dials only the addresses that the
+// operator names and those of the nodes that it meets there, and uses mDNS only if the operator
+// asks for it.
 import { bootstrap } from '@libp2p/bootstrap'
 import type { Identify, IdentifyPush } from '@libp2p/identify'
 import type {
@@ -62,7 +63,10 @@ export type Host = Libp2p<{
 export interface HostSettings {
   readonly privateKey: PrivateKey
   readonly listen: readonly string[]
-  /** The ports of the previous run, which are tried first and then replaced by the current ones. See `withLastPorts`. */
+  /**
+   * The ports of the previous run, which are tried first and then replaced by the current ones. See
+   * `withLastPorts`.
+   */
   readonly ports: number[]
   readonly announce: readonly string[]
   /** Transforms the addresses that are advertised to peers. */
@@ -92,16 +96,27 @@ const ADDRESSES = 8
 /** Identify pushes that are requested within this time are sent as one. */
 const PUSH_MS = 50
 
-/** The allowance for a connection's streams that are not relayed. It may also carry one relayed stream for each connection that the node may have. */
+/**
+ * The allowance for a connection's streams that are not relayed. It may also carry one relayed
+ * stream for each connection that the node may have.
+ */
 const OTHER_STREAMS = 2 * KAD_STREAMS
-/** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a hostile peer has named. */
+/**
+ * libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses
+ * that a hostile peer has named.
+ */
 const PARALLEL_DIALS = 512
 /** How much a peer may send on a stream of pings while it does not read the echoes. */
 const UNREAD_PING_BYTES = 2 ** 18
-/** A connection has room for the 1,024 channels of swarms (channels.ts), and for the other streams. */
+/**
+ * A connection has room for the 1,024 channels of swarms (channels.ts), and for the other streams.
+ */
 const MIN_STREAMS = 1_024 + OTHER_STREAMS
 
-/** libp2p's own logger creates six functions for each stream, even if the variable DEBUG lets it print nothing. */
+/**
+ * libp2p's own logger creates six functions for each stream, even if the variable DEBUG lets it
+ * print nothing.
+ */
 const SILENT: Logger = Object.assign(() => {}, {
   error() {},
   trace() {},
@@ -109,7 +124,10 @@ const SILENT: Logger = Object.assign(() => {}, {
   newScope: () => SILENT
 })
 
-/** The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. */
+/**
+ * The order in which a peer's addresses are dialled. Addresses from the peer itself come first,
+ * because anybody can claim others.
+ */
 function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
   if (first.isCertified !== second.isCertified) return first.isCertified ? -1 : 1
   const [a, b] = [first.multiaddr, second.multiaddr]
@@ -118,9 +136,9 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 }
 
 /**
- * A node has relays only in an IP version in which it is unreachable. So a public address comes before the
- * relays of the other version. One of IPv4 comes after those of its own, because it may be behind a firewall.
- * Private addresses may not answer, and come last.
+ * A node has relays only in an IP version in which it is unreachable. So a public address comes
+ * before the relays of the other version. One of IPv4 comes after those of its own, because it may
+ * be behind a firewall. Private addresses may not answer, and come last.
  */
 function rankOf(address: Multiaddr): number {
   const isIPv6 = familyOf(address) === 'IPv6'
@@ -141,7 +159,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
   })
   const discovery = []
-  // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
+  // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a
+  // second.
   if (settings.bootstrap.length > 0)
     discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
   if (settings.mdns) discovery.push(await guardedMdns(settings.onLanPeer))
@@ -165,9 +184,11 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       // mDNS and the program's services store what they hear.
       filterMultiaddrForPeer: (_peer, address) => isStorable(address)
     },
-    // What a program has stored does not expire. transient-peers.ts bounds the rest, and moved-peers.ts renews old addresses.
+    // What a program has stored does not expire. transient-peers.ts bounds the rest, and
+    // moved-peers.ts renews old addresses.
     peerStore: { maxAddressAge: Number.POSITIVE_INFINITY, maxPeerAge: Number.POSITIVE_INFINITY },
-    // libp2p dials with the first transport that accepts an address, and only Halley's own understands its relays.
+    // libp2p dials with the first transport that accepts an address, and only Halley's own
+    // understands its relays.
     transports: [
       relayedTransport(tuning.maxConnections),
       ...withBuiltIn(settings.transports ?? [], [tcp(), webSockets(tuning)]).map((one) =>
@@ -183,7 +204,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     connectionManager: {
       maxConnections: tuning.maxConnections,
       inboundConnectionThreshold: tuning.maxInboundPerSecond,
-      // inbound.ts enforces `maxHalfOpen`. libp2p's limit is higher, because inbound.ts sees only the connections that libp2p lets through.
+      // inbound.ts enforces `maxHalfOpen`. libp2p's limit is higher, because inbound.ts sees only
+      // the connections that libp2p lets through.
       maxIncomingPendingConnections: 2 * tuning.maxHalfOpen,
       maxParallelDials: PARALLEL_DIALS,
       maxDialQueueLength: 2 * PARALLEL_DIALS,
@@ -205,11 +227,14 @@ export async function createHost(settings: HostSettings): Promise<Host> {
         settings.isVisitor ?? (() => false),
         settings.isUnreachable ?? (() => false)
       ),
-      // Other libp2p programs ping in their heartbeats and in kad-dht. If one found the only stream in use, its node would close the connection.
+      // Other libp2p programs ping in their heartbeats and in kad-dht. If one found the only stream
+      // in use, its node would close the connection.
       ping: withHandler(ping(few), limited),
-      // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
+      // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection
+      // (reach/punch.ts).
       upgrader: ({ upgrader }: Components) => upgrader,
-      // Every dial goes through the connection manager, whichever module asks for it (reach/bridges.ts).
+      // Every dial goes through the connection manager, whichever module asks for it
+      // (reach/bridges.ts).
       connectionManager: ({ connectionManager }: Components) => connectionManager,
       transportManager: ({ transportManager }: Components) => transportManager,
       // An introduction is reported like the result of identify (cluster/introduction.ts).
@@ -259,8 +284,10 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
 }
 
 /**
- * libp2p advertises a public address only once AutoNAT has confirmed it, which Halley does not run. So one that `listen` names is confirmed here.
- * Those of a wildcard wait for their test (reach/reachability.ts): peers in a private network would dial them first, and a firewall may drop such dials.
+ * libp2p advertises a public address only once AutoNAT has confirmed it, which Halley does not run.
+ * So one that `listen` names is confirmed here. Those of a wildcard wait for their test
+ * (reach/reachability.ts): peers in a private network would dial them first, and a firewall may
+ * drop such dials.
  */
 function confirmNamedAddresses(host: Host, listen: readonly string[]): void {
   const { components } = host as unknown as { components: Components }
@@ -274,7 +301,10 @@ function confirmNamedAddresses(host: Host, listen: readonly string[]): void {
   })
 }
 
-/** Tells the peers of new handlers and addresses. libp2p would also push to all of them a second after the start, when nothing has changed. */
+/**
+ * Tells the peers of new handlers and addresses. libp2p would also push to all of them a second
+ * after the start, when nothing has changed.
+ */
 function pushChanges(host: Host): void {
   const describe = (): string => [...host.getProtocols(), ...host.getMultiaddrs()].join()
   let told: string | undefined
@@ -286,7 +316,10 @@ function pushChanges(host: Host): void {
   for (const event of ['start', 'self:peer:update'] as const) host.addEventListener(event, push)
 }
 
-/** libp2p updates its own addresses a second after a listener has closed. That private timer would keep the process alive after a stop. */
+/**
+ * libp2p updates its own addresses a second after a listener has closed. That private timer would
+ * keep the process alive after a stop.
+ */
 function cancelAddressUpdate(host: Host): void {
   const { components } = host as unknown as {
     components: { addressManager: { _updatePeerStoreAddresses: { stop(): void } } }
@@ -294,7 +327,10 @@ function cancelAddressUpdate(host: Host): void {
   host.addEventListener('stop', () => components.addressManager._updatePeerStoreAddresses.stop())
 }
 
-/** The handler of pings echoes all that it gets, and buffers it without limit for a peer that does not read. */
+/**
+ * The handler of pings echoes all that it gets, and buffers it without limit for a peer that does
+ * not read.
+ */
 function limited(echo: StreamHandler): StreamHandler {
   return (stream, connection) => {
     limitBytes(stream, UNREAD_PING_BYTES, () => stream.writableNeedsDrain)

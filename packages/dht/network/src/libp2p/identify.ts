@@ -1,7 +1,7 @@
 // libp2p's identify and identify push, by which peers tell each other their addresses.
 //
-// A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it into their
-// routing tables. It still answers, so that others can join through it.
+// A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it
+// into their routing tables. It still answers, so that others can join through it.
 import { defined } from '@halley/model'
 import { type IdentifyInit, type IdentifyPushInit, identify, identifyPush } from '@libp2p/identify'
 import {
@@ -44,7 +44,8 @@ export function identifyServices(
 
   const push = (components: Components) => {
     const { connectionManager, events } = components
-    // libp2p skips a peer that is not identified yet, which would never learn of the change. Here its push waits.
+    // libp2p skips a peer that is not identified yet, which would never learn of the change. Here
+    // its push waits.
     const isDue = (one: Connection): boolean => untold.has(one) && identified.has(one)
     const getConnections = () =>
       connectionManager.getConnections().filter((one) => isDue(one) && untold.delete(one))
@@ -75,7 +76,10 @@ export function identifyServices(
   return { identify: (all: Components) => identify(init)(withOwnOffer(checked(all))), push }
 }
 
-/** The components through which identify passes on what a peer says. They leave out the addresses that are not usable. */
+/**
+ * The components through which identify passes on what a peer says. They leave out the addresses
+ * that are not usable.
+ */
 function checked(components: Components): Components {
   const { addressManager, events, peerStore } = components
   const { merge, patch } = forUnverifiedAddresses(peerStore)

@@ -1,10 +1,12 @@
-// Limits what inbound connections from one IP address can use. libp2p has only global limits, which one address could exhaust.
+// Limits what inbound connections from one IP address can use. libp2p has only global limits, which
+// one address could exhaust.
 //
 //   accepted ──► pending (encryption, identify, cluster handshake) ──► admitted or refused (cluster/access-control.ts)
 //
-// A pending connection has a short timeout and a small byte limit. If its address has no share of the pending slots left, it replaces the
-// oldest pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its
-// share of all connections (shares.ts). A connection is no longer pending once the embedding program serves it.
+// A pending connection has a short timeout and a small byte limit. If its address has no share of
+// the pending slots left, it replaces the oldest pending connection of that address, so idle
+// sockets do not keep out a node on the same machine. Each address also has only its share of all
+// connections (shares.ts). A connection is no longer pending once the embedding program serves it.
 import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
 import type { AccessControl } from '../cluster/access-control.ts'
 import { limitBytes } from '../faults.ts'
@@ -14,9 +16,15 @@ import { isOwnProtocol } from '../protocol.ts'
 import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
 import { afterAdaptiveTimeout } from './timeouts.ts'
 
-/** How long a connection may stay pending: twice the time for which new nodes wait for their cluster's id, by default. */
+/**
+ * How long a connection may stay pending: twice the time for which new nodes wait for their
+ * cluster's id, by default.
+ */
 const PENDING_MS = 60_000
-/** The streams of a pending connection are paused, so an honest peer sends at most two flow-control windows, which is half of this limit. */
+/**
+ * The streams of a pending connection are paused, so an honest peer sends at most two flow-control
+ * windows, which is half of this limit.
+ */
 const PENDING_BYTES = 2 ** 20
 
 interface Pending {
@@ -32,7 +40,10 @@ export class Inbound {
   readonly #pendingShares: Shares
   readonly #connections: Shares
   readonly #handshakeMs: number
-  /** Oldest first. Keyed by timeline, the only object that libp2p shares between a socket and its connection. */
+  /**
+   * Oldest first. Keyed by timeline, the only object that libp2p shares between a socket and its
+   * connection.
+   */
   readonly #pending = new Map<Connection['timeline'], Pending>()
 
   constructor({ maxHalfOpen, maxConnections, handshakeTimeoutMs }: NetworkTuning) {
@@ -51,7 +62,8 @@ export class Inbound {
     },
     denyInboundUpgradedConnection: (remotePeer, socket) => {
       this.#pending.get(socket.timeline)?.onUpgraded()
-      // The byte limit cannot start earlier: between the steps of the handshake, its listener would consume the bytes of the next step.
+      // The byte limit cannot start earlier: between the steps of the handshake, its listener would
+      // consume the bytes of the next step.
       this.#pending.get(socket.timeline)?.ends.push(limitBytes(socket, PENDING_BYTES))
       return !this.#connections.hasRoomFor(holdersOf({ remotePeer, remoteAddr: socket.remoteAddr }))
     }

@@ -1,5 +1,5 @@
-// Guards the modules of libp2p that read the machine's interfaces by themselves. They do so in timers and listeners, and would end the process
-// when no file descriptor is free.
+// Guards the modules of libp2p that read the machine's interfaces by themselves. They do so in
+// timers and listeners, and would end the process when no file descriptor is free.
 import type { PeerInfo } from '@libp2p/interface'
 import { withLastAnswer } from '../machine.ts'
 import type { TransportFactory } from './types.ts'
@@ -35,7 +35,8 @@ export async function guardedMdns(
     const start = service.start.bind(service)
     service.start = () => {
       const started = start()
-      // This cannot wait for the start, because the timer takes the function as soon as the socket listens.
+      // This cannot wait for the start, because the timer takes the function as soon as the socket
+      // listens.
       if (service.mdns !== undefined)
         service.mdns.update = withLastAnswer(service.mdns.update, undefined)
       return started

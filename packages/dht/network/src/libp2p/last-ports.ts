@@ -1,11 +1,11 @@
-// Reuses the previous run's ports where the operator specified port 0. So other nodes find this one again after a restart, even if all
-// nodes were down.
+// Reuses the previous run's ports where the operator specified port 0. So other nodes find this one
+// again after a restart, even if all nodes were down.
 import { multiaddr } from '@multiformats/multiaddr'
 import type { TransportFactory } from './types.ts'
 
 /**
- * If another program has taken such a port, the system chooses a new one. The port is tested by listening on it, because a separate check
- * would be a race.
+ * If another program has taken such a port, the system chooses a new one. The port is tested by
+ * listening on it, because a separate check would be a race.
  * @param ports the previous run's ports, in the order of `addresses`; replaced by the current ones
  */
 export function withLastPorts(
@@ -16,7 +16,8 @@ export function withLastPorts(
   return (components) => {
     const transport = create(components)
     const createListener = transport.createListener.bind(transport)
-    // A transport gets its addresses in their order, but not those of other transports. An address with port 0 may occur twice.
+    // A transport gets its addresses in their order, but not those of other transports. An address
+    // with port 0 may occur twice.
     let previous = -1
     transport.createListener = (options) => {
       const listener = createListener(options)

@@ -1,9 +1,12 @@
-// A stream that stands between a module of libp2p and a real stream, so that Halley decides what the module reads.
+// A stream that stands between a module of libp2p and a real stream, so that Halley decides what
+// the module reads.
 import type { AbortOptions, MessageStream } from '@libp2p/interface'
 import { AbstractMessageStream, type SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
 
-/** Passes on writes, pauses and its end to the stream below. It yields only what `onData` is given. */
+/**
+ * Passes on writes, pauses and its end to the stream below. It yields only what `onData` is given.
+ */
 export class Layer extends AbstractMessageStream {
   readonly below: MessageStream
 

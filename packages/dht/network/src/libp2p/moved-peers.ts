@@ -1,5 +1,6 @@
-// Finds a peer that has moved. libp2p asks its peer routing only for a peer without addresses, and here addresses do not expire (host.ts). So
-// if a dial by id fails at addresses that libp2p would have forgotten, the peer is looked up and dialled again.
+// Finds a peer that has moved. libp2p asks its peer routing only for a peer without addresses, and
+// here addresses do not expire (host.ts). So if a dial by id fails at addresses that libp2p would
+// have forgotten, the peer is looked up and dialled again.
 import { wallMs } from '@halley/clock'
 import { LruMap } from '@halley/model'
 import { isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
@@ -18,7 +19,10 @@ export function findMovedPeers(
   host: Libp2p<Pick<Components, 'connectionManager'>>,
   isNode: (peer: PeerId) => boolean
 ): void {
-  /** Until when a peer is not looked up. The wall clock also counts the time for which the machine has slept. */
+  /**
+   * Until when a peer is not looked up. The wall clock also counts the time for which the machine
+   * has slept.
+   */
   const trustedUntil = new LruMap<string, number>(MAX_PEERS)
   const trust = (peer: PeerId, ms: number): void =>
     void trustedUntil.set(peer.toString(), wallMs() + ms)

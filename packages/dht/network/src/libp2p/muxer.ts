@@ -1,4 +1,5 @@
-// The stream multiplexer: libp2p's yamux, with fewer writes, smaller frames, and signs of life during a transfer.
+// The stream multiplexer: libp2p's yamux, with fewer writes, smaller frames, and signs of life
+// during a transfer.
 import { steadyMs } from '@halley/clock'
 import type {
   AbortOptions,
@@ -13,23 +14,37 @@ import { Bypasses, hasSideChannel } from './bypass.ts'
 import { resetCutOff, resetUnsent, resetUnsentAtPeersGoodbye } from './cut-off.ts'
 import { Layer } from './layer.ts'
 
-/** The largest flow-control window. A relay that slows a stream down has to hold that much, and libp2p ends a stream that holds more than 4 MB. */
+/**
+ * The largest flow-control window. A relay that slows a stream down has to hold that much, and
+ * libp2p ends a stream that holds more than 4 MB.
+ */
 export const WINDOW_BYTES = 2 ** 21
 
-/** The sender of bulk data hears from its receiver after this many bytes, or one frame, unless it has just done so. */
+/**
+ * The sender of bulk data hears from its receiver after this many bytes, or one frame, unless it
+ * has just done so.
+ */
 const SIGN_OF_LIFE = { bytes: 32 * 1024, ms: 100 }
 
-/** A window update: version 0 · type 1 · no flags (2 bytes) · stream (4) · bytes of room (4). With flags it would begin or end a stream. */
+/**
+ * A window update: version 0 · type 1 · no flags (2 bytes) · stream (4) · bytes of room (4). With
+ * flags it would begin or end a stream.
+ */
 const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4 }
 
-/** Frames that wait are sent once they have this many bytes, so that backpressure reaches their streams. */
+/**
+ * Frames that wait are sent once they have this many bytes, so that backpressure reaches their
+ * streams.
+ */
 const JOINED_BYTES = 4_096
 /** The second byte of the frame that ends a connection. */
 const GO_AWAY = 3
 /** The flag, in the fourth byte of a frame, that closes a stream for writing. */
 const FIN = 4
 
-/** The header of a frame with data: version 0 · type 0 · flags (2 bytes) · stream (4) · length (4). */
+/**
+ * The header of a frame with data: version 0 · type 0 · flags (2 bytes) · stream (4) · length (4).
+ */
 const HEADER = { bytes: 12, flagsAt: 2, lengthAt: 8 }
 /** The most data in one frame, which then fits into one message of Noise. */
 const FRAME_BYTES = 65_500
@@ -39,12 +54,17 @@ export type Muxer = StreamMuxer & { ping?(options: AbortOptions): Promise<unknow
 
 interface Multiplexed {
   readonly muxer: Muxer
-  /** The transport below the encryption. On a slow line, its bytes arrive seconds before an encrypted message is complete. */
+  /**
+   * The transport below the encryption. On a slow line, its bytes arrive seconds before an
+   * encrypted message is complete.
+   */
   readonly below: MessageStream
   readonly bypasses: Bypasses | undefined
 }
 
-/** libp2p does not show what a connection is made of, but gives it the `timeline` of its transport. */
+/**
+ * libp2p does not show what a connection is made of, but gives it the `timeline` of its transport.
+ */
 export const byTimeline = new WeakMap<MessageStream['timeline'], Multiplexed>()
 
 /** The encrypted connections that lead through a relay. */
@@ -54,8 +74,8 @@ export const relayedConnections = new WeakSet<MessageStream>()
 const holdingFrames = new WeakSet<MessageStream>()
 
 /**
- * Relayed streams keep the smallest flow-control window. All the data that their windows allow would queue at a throttled relay, in front of Halley's
- * messages.
+ * Relayed streams keep the smallest flow-control window. All the data that their windows allow
+ * would queue at a throttled relay, in front of Halley's messages.
  */
 const RELAYED_WINDOW_BYTES = 256 * 1024
 
@@ -84,9 +104,11 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
 }
 
 /**
- * A frame without data waits for the end of this iteration of the event loop, and takes along the frames that follow it. So one encrypted
- * message opens a stream, or accepts it, instead of three or four. The data of an open stream never waits on its own.
- * Nor does the end of a program's stream: the program may exit right after `close()`, and the reader would take the stream for cut off.
+ * A frame without data waits for the end of this iteration of the event loop, and takes along the
+ * frames that follow it. So one encrypted message opens a stream, or accepts it, instead of three
+ * or four. The data of an open stream never waits on its own. Nor does the end of a program's
+ * stream: the program may exit right after `close()`, and the reader would take the stream for cut
+ * off.
  */
 function withJoinedFrames(
   connection: MessageStream,
@@ -110,7 +132,8 @@ function withJoinedFrames(
   return (frame) => {
     const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
     if (isLast) resetUnsent(muxerOf().streams)
-    // A stream is still read after its connection has closed, and `resume()` would throw because yamux grants room then.
+    // A stream is still read after its connection has closed, and `resume()` would throw because
+    // yamux grants room then.
     if (connection.status !== 'open' && isWindowUpdate(frame)) return false
     if (waiting === undefined) {
       if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
@@ -126,8 +149,9 @@ function withJoinedFrames(
 }
 
 /**
- * Splits large frames. Yamux makes them as large as the window, and a peer may answer only a complete one. So
- * the sender of 2 MiB would hear nothing for 17 s at 1 Mbit/s, and take the connection for dead.
+ * Splits large frames. Yamux makes them as large as the window, and a peer may answer only a
+ * complete one. So the sender of 2 MiB would hear nothing for 17 s at 1 Mbit/s, and take the
+ * connection for dead.
  */
 function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
   return (frame) => {
@@ -166,8 +190,9 @@ function endsProgramStream(
 }
 
 /**
- * Yamux answers data only when half of a window is used, which takes 8 s at 1 Mbit/s. The sender's ping waits behind that data, so it would
- * take the connection for dead. A window update that grants nothing changes no stream.
+ * Yamux answers data only when half of a window is used, which takes 8 s at 1 Mbit/s. The sender's
+ * ping waits behind that data, so it would take the connection for dead. A window update that
+ * grants nothing changes no stream.
  */
 function sendSignsOfLife(connection: MessageStream, muxer: StreamMuxer): void {
   let unanswered = 0

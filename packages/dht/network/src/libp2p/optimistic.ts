@@ -1,9 +1,12 @@
-// Optimistic protocol selection. In multistream-select, one end proposes a protocol, and the other accepts by echoing the proposal. libp2p
-// waits for that echo, which costs a round trip for each connection and each stream. Here the first data follows the proposal at once, and only
-// the reader waits. The peer sees the same bytes as ever, so this works with any release. But libp2p drops a stream that has ended before the
-// connection's upgrade is complete, so a stream of the first flight has to stay open until it gets an answer.
+// Optimistic protocol selection. In multistream-select, one end proposes a protocol, and the other
+// accepts by echoing the proposal. libp2p waits for that echo, which costs a round trip for each
+// connection and each stream. Here the first data follows the proposal at once, and only the reader
+// waits. The peer sees the same bytes as ever, so this works with any release. But libp2p drops a
+// stream that has ended before the connection's upgrade is complete, so a stream of the first
+// flight has to stay open until it gets an answer.
 //
-// libp2p 3 declares the option `negotiateFully`, but ignores it. It does leave the selection to a multiplexer that offers it.
+// libp2p 3 declares the option `negotiateFully`, but ignores it. It does leave the selection to a
+// multiplexer that offers it.
 import {
   type ConnectionProtector,
   type CreateStreamOptions,
@@ -21,14 +24,18 @@ import { Layer } from './layer.ts'
 const echoes = new WeakMap<MessageStream, Promise<void>>()
 
 /**
- * Resolves when the peer has accepted the stream's protocol. Nothing may read the stream before. Undefined if it was selected in full.
+ * Resolves when the peer has accepted the stream's protocol. Nothing may read the stream before.
+ * Undefined if it was selected in full.
  * @throws UnsupportedProtocolError if the peer refuses; Error if the stream ends first
  */
 export function acceptance(stream: MessageStream): Promise<void> | undefined {
   return echoes.get(stream)
 }
 
-/** Honours `negotiateFully: false` for Halley's protocols. The readers of other protocols would not wait for the `acceptance`. */
+/**
+ * Honours `negotiateFully: false` for Halley's protocols. The readers of other protocols would not
+ * wait for the `acceptance`.
+ */
 export function withOptimisticStreams(factory: StreamMuxerFactory): StreamMuxerFactory {
   return {
     ...factory,
@@ -54,7 +61,10 @@ function optimistic(muxer: StreamMuxer): StreamMuxer {
   return muxer
 }
 
-/** What libp2p is given of a dialled transport while it selects the encryption. It gets its echo at once. */
+/**
+ * What libp2p is given of a dialled transport while it selects the encryption. It gets its echo at
+ * once.
+ */
 export class Proposing extends Layer {
   constructor(raw: MessageStream, protocol: string) {
     super(raw)
@@ -63,7 +73,10 @@ export class Proposing extends Layer {
   }
 }
 
-/** A protector is libp2p's only hook between a transport and the selection. @param protocol that of the node's only encrypter */
+/**
+ * A protector is libp2p's only hook between a transport and the selection.
+ * @param protocol that of the node's only encrypter
+ */
 export function proposing(protocol: string): ConnectionProtector {
   return {
     async protect(

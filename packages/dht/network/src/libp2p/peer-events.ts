@@ -1,16 +1,22 @@
-// Tells the program of peers whose connections are stalled (stalls.ts). libp2p reports nothing about them, because those connections are open.
+// Tells the program of peers whose connections are stalled (stalls.ts). libp2p reports nothing
+// about them, because those connections are open.
 //
-//   1. A peer with only stalled connections is missing from `getPeers()`. If the program listens for `peer:disconnect`, it gets that event then,
-//      and `peer:connect` when the peer is back. Other programs get neither, because they could only open streams that they still have.
-//   2. If stalled connections end beside a newer one, the program gets both events. Otherwise one that opens its streams on `peer:connect` would be
-//      left without any.
-//   3. A protocol that the program dials in its listener of such a `peer:connect` replaces its earlier streams to that peer. It takes those for
-//      lost, and would otherwise receive a feed twice.
+//   1. A peer with only stalled connections is missing from `getPeers()`. If the program listens
+//      for `peer:disconnect`, it gets that event then, and `peer:connect` when the peer is back.
+//      Other programs get neither, because they could only open streams that they still have.
+//   2. If stalled connections end beside a newer one, the program gets both events. Otherwise one
+//      that opens its streams on `peer:connect` would be left without any.
+//   3. A protocol that the program dials in its listener of such a `peer:connect` replaces its
+//      earlier streams to that peer. It takes those for lost, and would otherwise receive a feed
+//      twice.
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
 import { isIrreplaceable, isLive, isStalled, onStall } from './stalls.ts'
 
-/** To be called after the node's own parts have added their listeners, and before the program can add any. */
+/**
+ * To be called after the node's own parts have added their listeners, and before the program can
+ * add any.
+ */
 export function reportStalls(host: Libp2p): void {
   /** The peers that were reported as disconnected while they had connections. */
   const gone = new Set<string>()

@@ -1,9 +1,11 @@
-// Adapts libp2p's registrar, which keeps the stream handlers and topologies of all protocols. A topology is a listener for the peers that speak a protocol.
-// For the protocols that the embedding program adds, three things change:
+// Adapts libp2p's registrar, which keeps the stream handlers and topologies of all protocols. A
+// topology is a listener for the peers that speak a protocol. For the protocols that the embedding
+// program adds, three things change:
 //
 //   - An error of a handler is reported. libp2p would only reset the stream.
 //   - A topology hears only of peers that may use its protocol (cluster/access-control.ts).
-//   - A new topology hears of the peers that are connected already. A node has joined its network by the time that the program gets it.
+//   - A new topology hears of the peers that are connected already. A node has joined its network
+//     by the time that the program gets it.
 import type { Connection, Stream, StreamHandler, Topology } from '@libp2p/interface'
 import { messageOf, NetworkError } from '../errors.ts'
 import { isOwnProtocol } from '../protocol.ts'
@@ -66,7 +68,10 @@ function reporting(handler: StreamHandler, hooks: RegistrarHooks): StreamHandler
   }
 }
 
-/** Whether a handler has thrown only because its stream is over. That of kad-dht always ends so: it reads until there is nothing left. */
+/**
+ * Whether a handler has thrown only because its stream is over. That of kad-dht always ends so: it
+ * reads until there is nothing left.
+ */
 function isCutOff({ status }: Stream, connection: Connection, error: unknown): boolean {
   const isAtEnd = error instanceof Error && error.name === 'UnexpectedEOFError'
   return isAtEnd || status === 'reset' || status === 'aborted' || connection.status !== 'open'

@@ -1,5 +1,6 @@
-// The streams of a program's protocols that have a topology, such as those of gossipsub. Their service opens a stream when it is told of a
-// connection, and keeps it until it ends. So such a stream does not wait on a silent connection (stalls.ts), and its service is told of the next one.
+// The streams of a program's protocols that have a topology, such as those of gossipsub. Their
+// service opens a stream when it is told of a connection, and keeps it until it ends. So such a
+// stream does not wait on a silent connection (stalls.ts), and its service is told of the next one.
 import { setImmediate } from 'node:timers/promises'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'

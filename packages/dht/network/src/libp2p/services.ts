@@ -1,7 +1,9 @@
-// Adds the embedding program's libp2p services to the built-in ones, and keeps their failures from breaking the host.
+// Adds the embedding program's libp2p services to the built-in ones, and keeps their failures from
+// breaking the host.
 //
-// libp2p starts and stops all its components at once, and gives up at the first error. A service that throws would leave the others half
-// started, or keep the sockets from being closed. So its error is held back until the host has finished the step, that is, its start or its stop.
+// libp2p starts and stops all its components at once, and gives up at the first error. A service
+// that throws would leave the others half started, or keep the sockets from being closed. So its
+// error is held back until the host has finished the step, that is, its start or its stop.
 import { isStartable } from '@libp2p/interface'
 import { messageOf, NetworkError } from '../errors.ts'
 import type { Components, ServiceFactories } from './types.ts'
@@ -39,7 +41,10 @@ export class ProgramServices {
     return { ...builtIn, ...Object.fromEntries(factories) }
   }
 
-  /** Starts or stops the host. @throws NetworkError SERVICE_FAILED afterwards, if a service has thrown */
+  /**
+   * Starts or stops the host.
+   * @throws NetworkError SERVICE_FAILED afterwards, if a service has thrown
+   */
   async during(step: () => void | Promise<void>): Promise<void> {
     const failures: NetworkError[] = []
     this.#failures = failures
@@ -91,7 +96,10 @@ export class ProgramServices {
   }
 }
 
-/** libp2p would replace its component with a service of the same name. Reading a component that does not exist throws. */
+/**
+ * libp2p would replace its component with a service of the same name. Reading a component that does
+ * not exist throws.
+ */
 function hasComponent(components: Components, name: string): boolean {
   try {
     Reflect.get(components, name)

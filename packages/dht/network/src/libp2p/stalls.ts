@@ -2,10 +2,16 @@ import { type Connection, isPeerId, type Libp2p, type Stream } from '@libp2p/int
 import { HALLEY_PROTOCOLS, isProgramStream, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
 import { hasUnconfirmedWrites, withUnconfirmedWrites } from './unconfirmed.ts'
 
-/** TCP doubles its pause after each retransmission, so a gap of 20 s can silence a connection for 40. */
+/**
+ * TCP doubles its pause after each retransmission, so a gap of 20 s can silence a connection
+ * for 40.
+ */
 export const STALL_MS = 45_000
 
-/** The streams of the program that its services open again on the next connection (service-streams.ts). They end like the node's own. */
+/**
+ * The streams of the program that its services open again on the next connection
+ * (service-streams.ts). They end like the node's own.
+ */
 export const replaceable = new WeakSet<Stream>()
 
 const stalled = new WeakSet<Connection>()
@@ -58,7 +64,10 @@ function carriesMessages(stream: Stream): boolean {
   return HALLEY_PROTOCOLS.has(stream.protocol) && !isRelaying(stream)
 }
 
-/** Calls the listener when a peer has no connection left, and not for the events that only the program is meant to get (peer-events.ts). */
+/**
+ * Calls the listener when a peer has no connection left, and not for the events that only the
+ * program is meant to get (peer-events.ts).
+ */
 export function onDisconnect(
   host: Pick<Libp2p, 'addEventListener' | 'getConnections'>,
   listener: (peer: string) => void
@@ -73,7 +82,10 @@ export function avoidingStalled(
   host: Pick<Libp2p, 'getConnections'>,
   open: Libp2p['dial']
 ): Libp2p['dial'] {
-  /** libp2p does not join forced dials. Several new connections would keep the peer from being told that the old ones are dead (reach/moves.ts). */
+  /**
+   * libp2p does not join forced dials. Several new connections would keep the peer from being told
+   * that the old ones are dead (reach/moves.ts).
+   */
   const dials = new Map<string, Promise<Connection>>()
   return async (target, options = {}) => {
     const names = [target].flat().map(String)

@@ -1,8 +1,9 @@
 // Timeouts for connections that grow while this node is starved of CPU.
 //
-// A handshake takes a dozen iterations of the event loop at each end, and a listener accepts one socket in each. With a fixed timeout, nodes that
-// start together on too little CPU give up every handshake, and spend all their time on the next ones. So a timeout is counted in ticks, and a tick
-// that comes late counts only once. On a node that keeps up, this is the plain timeout.
+// A handshake takes a dozen iterations of the event loop at each end, and a listener accepts one
+// socket in each. With a fixed timeout, nodes that start together on too little CPU give up every
+// handshake, and spend all their time on the next ones. So a timeout is counted in ticks, and a
+// tick that comes late counts only once. On a node that keeps up, this is the plain timeout.
 import { setMaxListeners } from 'node:events'
 import type { TransportFactory } from './types.ts'
 
@@ -12,7 +13,9 @@ const TICK_MS = 100
 /** libp2p's own timeouts are fixed. They are this many times as long, and so limit the growth. */
 export const MOST_GROWTH = 100
 
-/** Like `setTimeout`, without keeping the process alive. Returns a function that cancels the call. */
+/**
+ * Like `setTimeout`, without keeping the process alive. Returns a function that cancels the call.
+ */
 export function afterAdaptiveTimeout(ms: number, act: () => void): () => void {
   const ticks = Math.ceil(ms / TICK_MS)
   let left = ticks

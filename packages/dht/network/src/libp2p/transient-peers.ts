@@ -1,7 +1,10 @@
-// Bounds the memory that strangers take in libp2p's peer store, which by itself keeps up to 80 KB for every id that ever connects.
+// Bounds the memory that strangers take in libp2p's peer store, which by itself keeps up to 80 KB
+// for every id that ever connects.
 //
-// A transient peer has entered the store only through a connection or a dial. It ceases to be one when the embedding program gives it a tag, metadata
-// or an address, or dials it for a protocol of its own. When transient peers take too much memory, the oldest that are not connected are deleted.
+// A transient peer has entered the store only through a connection or a dial. It ceases to be one
+// when the embedding program gives it a tag, metadata or an address, or dials it for a protocol of
+// its own. When transient peers take too much memory, the oldest that are not connected are
+// deleted.
 import { LruMap } from '@halley/model'
 import type { Libp2p, Peer, PeerData, PeerId, PeerStore, PeerUpdate } from '@libp2p/interface'
 import { isOwnProtocol } from '../protocol.ts'
@@ -18,7 +21,10 @@ const LIBP2P_METADATA = new Set(['AgentVersion', 'ProtocolVersion', DIALLED, 'la
 /** For each store, the writes of `forUnverifiedAddresses` that are in flight. */
 const unverifiedWrites = new WeakMap<PeerStore, Set<{ readonly peer: PeerId }>>()
 
-/** The methods by which Halley stores what peers say. An address that arrives otherwise is the program's. */
+/**
+ * The methods by which Halley stores what peers say. An address that arrives otherwise is the
+ * program's.
+ */
 export function forUnverifiedAddresses(peerStore: PeerStore): Pick<PeerStore, 'merge' | 'patch'> {
   const writes = unverifiedWrites.getOrInsertComputed(peerStore, () => new Set())
   const noting = (method: 'merge' | 'patch') => (peer: PeerId, data: PeerData) => {

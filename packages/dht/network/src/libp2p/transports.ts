@@ -5,10 +5,12 @@ import { messageOf, NetworkError } from '../errors.ts'
 import type { Components, TransportFactory } from './types.ts'
 
 /**
- * All transports of a host. A program's own `tcp({ … })` replaces the built-in one, whereas libp2p would refuse two of a kind. Any other
- * transport of the program gets the addresses that it accepts, whereas libp2p would have a built-in one listen there too.
+ * All transports of a host. A program's own `tcp({ … })` replaces the built-in one, whereas libp2p
+ * would refuse two of a kind. Any other transport of the program gets the addresses that it
+ * accepts, whereas libp2p would have a built-in one listen there too.
  *
- * libp2p calls the factories in order. Those of the program throw NetworkError BAD_OPTION if they yield no transport.
+ * libp2p calls the factories in order. Those of the program throw NetworkError BAD_OPTION if they
+ * yield no transport.
  */
 export function withBuiltIn(
   given: readonly TransportFactory[],
@@ -36,7 +38,8 @@ export function withBuiltIn(
       const kind = transport[Symbol.toStringTag]
       const isLeft = (address: Multiaddr): boolean =>
         kinds.values().every((one) => one.listenFilter([address]).length === 0)
-      // A factory has to return a transport, so one that was replaced gets another name and accepts no address.
+      // A factory has to return a transport, so one that was replaced gets another name and accepts
+      // no address.
       const isReplaced = kinds.has(kind)
       return {
         [transportSymbol]: true,

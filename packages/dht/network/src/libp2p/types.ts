@@ -18,8 +18,8 @@ import type { Ping } from '@libp2p/ping'
 export type { PrivateKey, ServiceMap } from '@libp2p/interface'
 
 /**
- * What libp2p gives to a factory. The package `libp2p` has this type too, but its declarations include its classes, which stop compiling
- * when a later version of its interfaces gains a method.
+ * What libp2p gives to a factory. The package `libp2p` has this type too, but its declarations
+ * include its classes, which stop compiling when a later version of its interfaces gains a method.
  */
 export interface Components extends Omit<KadDHTComponents, 'ping'> {
   /** The name and version with which the node identifies itself. */
@@ -56,8 +56,8 @@ export type ServiceFactories<Services extends ServiceMap = ServiceMap> = {
 
 export type NodeLibp2p<Services extends ServiceMap = ServiceMap> = Libp2p<BuiltIn & Services>
 
-// libp2p's declarations use these types of browsers. Without them, a program with neither the library "dom" nor `skipLibCheck` would not
-// compile, even if it never used libp2p.
+// libp2p's declarations use these types of browsers. Without them, a program with neither the
+// library "dom" nor `skipLibCheck` would not compile, even if it never used libp2p.
 declare global {
   interface EventInit {
     bubbles?: boolean

@@ -1,12 +1,17 @@
-// Knows whether a connection may still hold bytes that the program has written. A stream cannot tell: its bytes leave it for the buffers of
-// the system and of relays, and it leaves its connection when both ends have closed it. The answer to a ping confirms all that preceded the ping.
+// Knows whether a connection may still hold bytes that the program has written. A stream cannot
+// tell: its bytes leave it for the buffers of the system and of relays, and it leaves its
+// connection when both ends have closed it. The answer to a ping confirms all that preceded the
+// ping.
 import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
 import { byTimeline } from './muxer.ts'
 
-/** The least time between two pings that confirm closed streams, so that a program with a stream for each request pays for few of them. */
+/**
+ * The least time between two pings that confirm closed streams, so that a program with a stream for
+ * each request pays for few of them.
+ */
 const CONFIRM_MS = 1_000
 
 interface Writes {
@@ -40,7 +45,8 @@ export function noteProgramStreams(
   host: Libp2p,
   ping: (connection: Connection) => Promise<unknown>
 ): void {
-  // The next heartbeat would be too late: if the peer vanished before it, a stop would wait for bytes that have long arrived.
+  // The next heartbeat would be too late: if the peer vanished before it, a stop would wait for
+  // bytes that have long arrived.
   async function confirmClosed(connection: Connection): Promise<void> {
     const writes = writesOf(connection)
     if (writes.isConfirming) return
@@ -85,8 +91,9 @@ export function hasUnconfirmedWrites(connection: Connection): boolean {
 }
 
 /**
- * Whether the program relies on the node to deliver a stream: it has closed it, and does not learn of the delivery from an answer. A stream that is
- * still open is a feed or a transfer that the program cancels, and one that it still reads is a request that it gives up.
+ * Whether the program relies on the node to deliver a stream: it has closed it, and does not learn
+ * of the delivery from an answer. A stream that is still open is a feed or a transfer that the
+ * program cancels, and one that it still reads is a request that it gives up.
  */
 export function owesDelivery(connection: Connection): boolean {
   return withUnconfirmedWrites(connection).some((stream) => {
@@ -103,7 +110,9 @@ export function withUnconfirmedWrites(connection: Connection): Stream[] {
   return [...waiting, ...writesOf(connection).unconfirmed.keys()]
 }
 
-/** How many bytes of all streams the peer may not have read. Infinite if the transport is not TCP. */
+/**
+ * How many bytes of all streams the peer may not have read. Infinite if the transport is not TCP.
+ */
 export function unconfirmedBytes(connection: Connection): number {
   return (
     (socketBytesOf(connection) ?? Number.POSITIVE_INFINITY) - writesOf(connection).confirmedBytes

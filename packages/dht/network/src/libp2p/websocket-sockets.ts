@@ -1,5 +1,6 @@
-// The sockets of the WebSocket transport (websocket.ts). The bytes of an encrypted connection travel in binary messages, as they would
-// over TCP. Once a WebSocket is open, the limits of inbound.ts apply to it. Until then, `SocketServer` has limits of its own.
+// The sockets of the WebSocket transport (websocket.ts). The bytes of an encrypted connection
+// travel in binary messages, as they would over TCP. Once a WebSocket is open, the limits of
+// inbound.ts apply to it. Until then, `SocketServer` has limits of its own.
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { type AddressInfo, isIPv6, type Socket } from 'node:net'
@@ -17,7 +18,10 @@ const MESSAGE_BYTES = 2 ** 18
 /** Encrypted bytes cannot be compressed. `SocketConnection` answers pings itself. */
 const OPTIONS = { maxPayload: MESSAGE_BYTES, perMessageDeflate: false, autoPong: false }
 
-/** Dials a WebSocket address. @throws Error with the reason, such as a certificate that is not trusted or the status of a proxy */
+/**
+ * Dials a WebSocket address.
+ * @throws Error with the reason, such as a certificate that is not trusted or the status of a proxy
+ */
 export function openSocket(
   remoteAddr: Multiaddr,
   logger: ComponentLogger,
@@ -114,7 +118,10 @@ export class SocketServer {
     await closed
   }
 
-  /** A socket that stays silent is closed, and so is the oldest if there are too many. Neither can then keep a node out. */
+  /**
+   * A socket that stays silent is closed, and so is the oldest if there are too many. Neither can
+   * then keep a node out.
+   */
   #watch(socket: Socket): void {
     const { maxHalfOpen, handshakeTimeoutMs } = this.#tuning
     const [oldest] = this.#opening.keys()
@@ -138,7 +145,10 @@ export class SocketServer {
 
 class SocketConnection extends AbstractMultiaddrConnection {
   readonly #webSocket: WebSocket
-  /** The socket below the WebSocket. Only it tells when its buffer is full, and when there is room again. */
+  /**
+   * The socket below the WebSocket. Only it tells when its buffer is full, and when there is room
+   * again.
+   */
   readonly #socket: Socket
 
   constructor(

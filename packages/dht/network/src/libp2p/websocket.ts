@@ -1,9 +1,10 @@
-// WebSocket as a transport of libp2p: which addresses it takes. The sockets are in websocket-sockets.ts, which is loaded at the first use, so
-// a node that uses only TCP loads neither `ws` nor HTTP for it.
+// WebSocket as a transport of libp2p: which addresses it takes. The sockets are in
+// websocket-sockets.ts, which is loaded at the first use, so a node that uses only TCP loads
+// neither `ws` nor HTTP for it.
 //
-// It talks to other implementations of libp2p's WebSocket transport. `@libp2p/websockets` (10.1.31) is not
-// used, because it is not safe with hostile peers: it limits neither half-open sockets, nor frames below
-// 100 MiB, and its dial of a silent server hangs.
+// It talks to other implementations of libp2p's WebSocket transport. `@libp2p/websockets` (10.1.31)
+// is not used, because it is not safe with hostile peers: it limits neither half-open sockets, nor
+// frames below 100 MiB, and its dial of a silent server hangs.
 import { setMaxListeners } from 'node:events'
 import {
   type ComponentLogger,

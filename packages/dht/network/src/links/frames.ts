@@ -1,9 +1,11 @@
-// Splits the byte stream between two nodes into messages, called frames. A frame is a four-byte big-endian length, then that many bytes.
+// Splits the byte stream between two nodes into messages, called frames. A frame is a four-byte
+// big-endian length, then that many bytes.
 //
 //     00 00 00 05 68 65 6c 6c 6f        the frame "hello"
 //
-// The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory grows only
-// with the bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
+// The decoder does not trust an announced length. One above the limit is refused as soon as its
+// four bytes are there. Memory grows only with the bytes that have arrived, so a silent peer that
+// announced a megabyte costs nothing.
 import type { Stream, StreamMessageEvent } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -13,10 +15,15 @@ import { acceptance } from '../libp2p/optimistic.ts'
 
 export const HEADER_BYTES = 4
 
-/** Frames up to this many bytes are copied into one buffer. Larger ones are written without copying. */
+/**
+ * Frames up to this many bytes are copied into one buffer. Larger ones are written without copying.
+ */
 const COPY_BELOW = 8192
 
-/** The buffer of an unfinished frame has at most this many times the bytes that have arrived. A frame that comes in full chunks is copied only once. */
+/**
+ * The buffer of an unfinished frame has at most this many times the bytes that have arrived. A
+ * frame that comes in full chunks is copied only once.
+ */
 const GROWTH = 32
 
 const NO_BYTES = Buffer.alloc(0)
@@ -44,7 +51,8 @@ export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayL
 }
 
 /**
- * Reads a stream to its end, and calls `onFrame` for each frame. Its bytes and those of its bypass are decoded in the order of their arrival.
+ * Reads a stream to its end, and calls `onFrame` for each frame. Its bytes and those of its bypass
+ * are decoded in the order of their arrival.
  *
  * Resolves when the peer has ended its side and all its frames were delivered.
  * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that broke the stream
@@ -60,7 +68,8 @@ export async function readFrames(
 
   const decoder = new FrameDecoder(maxFrameBytes)
   const receiver = { push: onFrame }
-  // One queue keeps the order. It is decoded in a microtask, when all listeners of the transport have seen the bytes (../peers/slow-lines.ts).
+  // One queue keeps the order. It is decoded in a microtask, when all listeners of the transport
+  // have seen the bytes (../peers/slow-lines.ts).
   const arrived: StreamMessageEvent['data'][] = []
   const onMessage = ({ data }: StreamMessageEvent): void => void arrived.push(data)
   const decodeArrived = (): void => {
@@ -105,14 +114,20 @@ interface Receiver {
 export class FrameDecoder {
   readonly #maxFrameBytes: number
   readonly #headerBytes: number
-  /** Begins with a copy of the bytes of an unfinished frame. A view would keep its whole chunk alive, which a peer can pad to 64 KiB for each byte. */
+  /**
+   * Begins with a copy of the bytes of an unfinished frame. A view would keep its whole chunk
+   * alive, which a peer can pad to 64 KiB for each byte.
+   */
   #unfinished: Buffer = NO_BYTES
   #bufferedBytes = 0
   /** How many bytes are needed to continue: a header, or a header and its frame. */
   #wanted: number
   readonly #spare: Buffer[] | undefined
 
-  /** @param spare buffers that decoders with the same limit share. A frame of REUSED_BYTES or more is then valid only while it is pushed */
+  /**
+   * @param spare buffers that decoders with the same limit share. A frame of REUSED_BYTES or more
+   *   is then valid only while it is pushed
+   */
   constructor(maxFrameBytes: number, headerBytes = HEADER_BYTES, spare?: Buffer[]) {
     this.#spare = spare
     this.#maxFrameBytes = maxFrameBytes
@@ -125,7 +140,10 @@ export class FrameDecoder {
     return this.#wanted - this.#bufferedBytes
   }
 
-  /** Gives `into` the frames that `chunk` completes. @throws NetworkError FRAME_TOO_LARGE, after the frames in front of that one */
+  /**
+   * Gives `into` the frames that `chunk` completes.
+   * @throws NetworkError FRAME_TOO_LARGE, after the frames in front of that one
+   */
   push(chunk: Uint8Array, into: Receiver): void {
     let rest = chunk
     while (this.#bufferedBytes > 0) {
@@ -138,7 +156,10 @@ export class FrameDecoder {
     this.#extractFrames(rest, into)
   }
 
-  /** The stream has ended. @throws NetworkError FRAME_TRUNCATED if that was in the middle of a frame */
+  /**
+   * The stream has ended.
+   * @throws NetworkError FRAME_TRUNCATED if that was in the middle of a frame
+   */
   end(): void {
     if (this.#bufferedBytes === 0) return
     const details = { got: this.#bufferedBytes, wanted: this.#wanted }

@@ -1,9 +1,10 @@
-// A defence against Sybil attacks: limits how many nodes from one address range the routing table holds. Ids cost nothing and addresses do,
-// so without this one machine could fill the tables of all nodes, and every path of a lookup would begin with a liar (`halley lab run
-// capture`).
+// A defence against Sybil attacks: limits how many nodes from one address range the routing table
+// holds. Ids cost nothing and addresses do, so without this one machine could fill the tables of
+// all nodes, and every path of a lookup would begin with a liar (`halley lab run capture`).
 //
-// A range is a /24 of IPv4 or a /48 of IPv6. It gets two places at each distance from this node, so the nodes of an honest range can still
-// be found. A node without a place is only left out of lookups: it can still store objects like any other.
+// A range is a /24 of IPv4 or a /48 of IPv6. It gets two places at each distance from this node, so
+// the nodes of an honest range can still be found. A node without a place is only left out of
+// lookups: it can still store objects like any other.
 
 import { sharedPrefixBits } from '@halley/membership'
 import { CountMap } from '@halley/model'
@@ -30,7 +31,8 @@ export class RangeBound {
 
   /**
    * Whether the node may enter the table. If so, it holds its place until `release`.
-   * @param address the far end of its connection, which unlike the addresses that it announces is hard to forge
+   * @param address the far end of its connection, which unlike the addresses that it announces is
+   *   hard to forge
    */
   admit(id: NodeId, address: string): boolean {
     const range = this.rangeOf(address)
@@ -42,7 +44,10 @@ export class RangeBound {
     return true
   }
 
-  /** Undefined if the bound does not apply. The nodes of one cluster often share a range, so it does not apply to this node's own. */
+  /**
+   * Undefined if the bound does not apply. The nodes of one cluster often share a range, so it does
+   * not apply to this node's own.
+   */
   rangeOf(address: string): string | undefined {
     const range = rangeOf(address)
     return range === undefined || this.#ownAddresses().some((own) => rangeOf(own) === range)
@@ -58,7 +63,10 @@ export class RangeBound {
   }
 }
 
-/** Undefined for a private address, and for a relay's: many honest nodes are behind one, and it limits their number itself. */
+/**
+ * Undefined for a private address, and for a relay's: many honest nodes are behind one, and it
+ * limits their number itself.
+ */
 function rangeOf(address: string): string | undefined {
   const ip = ipOf(address)?.replace(/^::ffff:(?=\d+\.)/, '')
   if (ip === undefined || isPrivateIp(ip) !== false || isRelayed(address)) return undefined

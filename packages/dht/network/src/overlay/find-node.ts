@@ -1,5 +1,5 @@
-// Sends Kademlia's FIND_NODE. A connection has one stream for all requests of each side, as libp2p's specification allows, because
-// opening a stream costs several times as much as a request.
+// Sends Kademlia's FIND_NODE. A connection has one stream for all requests of each side, as
+// libp2p's specification allows, because opening a stream costs several times as much as a request.
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -18,9 +18,11 @@ export const responsesOf = (stream: Stream): ReturnType<typeof lpStream> =>
   lpStream(stream, { maxDataLength: RESPONSE_BYTES, maxBufferSize: RESPONSE_BYTES })
 
 /**
- * Asks one node which nodes it knows near a key, and dials it if necessary. The nodes that it names can then be dialled by their ids.
+ * Asks one node which nodes it knows near a key, and dials it if necessary. The nodes that it names
+ * can then be dialled by their ids.
  *
- * Resolves to up to k nodes, without the one that was asked and without this one; to undefined if there is no answer. Never rejects.
+ * Resolves to up to k nodes, without the one that was asked and without this one; to undefined if
+ * there is no answer. Never rejects.
  */
 export type AskNearest = (
   peer: NodeId,
@@ -42,7 +44,8 @@ export function askOnOpenStreams(
   async function ask(peer: NodeId, key: Uint8Array, signal: AbortSignal): Promise<NodeId[]> {
     const connection = await dialPeer({ dial }, parsedPeerId(peer), { signal })
     const used = channels.get(connection)
-    // kad-dht resets a stream that has been idle for ten seconds, perhaps while this request is on its way.
+    // kad-dht resets a stream that has been idle for ten seconds, perhaps while this request is on
+    // its way.
     const response = await used?.request(key, signal).catch(() => signal.throwIfAborted())
     if (response !== undefined) return response
     if (channels.get(connection) === used)
@@ -53,7 +56,8 @@ export function askOnOpenStreams(
   return (peer, key, signal, timeoutMs = usualMs) =>
     new Promise((resolve) => {
       if (signal.aborted) return resolve(undefined)
-      // A caller that loses interest leaves the request running. Ending it would break the stream for all other requests.
+      // A caller that loses interest leaves the request running. Ending it would break the stream
+      // for all other requests.
       const giveUp = (): void => resolve(undefined)
       const late = new AbortController()
       const cancel = afterAdaptiveTimeout(timeoutMs, () => late.abort())
@@ -70,7 +74,10 @@ export function askOnOpenStreams(
     })
 }
 
-/** A stream of requests. They do not wait for each other, and their responses come in the same order. */
+/**
+ * A stream of requests. They do not wait for each other, and their responses come in the same
+ * order.
+ */
 class Channel {
   readonly #named: NamedNodes
   readonly #opened: Promise<Stream>

@@ -1,5 +1,6 @@
-// Sets up kad-dht, libp2p's Kademlia implementation. It keeps the routing table (routing-table.ts), answers requests on streams, and serves
-// libp2p's `peerRouting`. It starts no lookups of its own. The package's README says why each private member is used.
+// Sets up kad-dht, libp2p's Kademlia implementation. It keeps the routing table (routing-table.ts),
+// answers requests on streams, and serves libp2p's `peerRouting`. It starts no lookups of its own.
+// The package's README says why each private member is used.
 import {
   contentRoutingSymbol,
   NotFoundError,
@@ -27,7 +28,10 @@ import { withCheckedRequests, withCheckedResponse } from './kad-streams.ts'
 import { adaptRouting } from './peer-routing.ts'
 import { type Buckets, RoutingTable } from './routing-table.ts'
 
-/** Concurrent streams to one peer. kad-dht opens one for each request, up to 64, but by default drops incoming ones beyond 32. */
+/**
+ * Concurrent streams to one peer. kad-dht opens one for each request, up to 64, but by default
+ * drops incoming ones beyond 32.
+ */
 export const KAD_STREAMS = 64
 
 /** The longest delay of a timer. */
@@ -73,7 +77,8 @@ export function overlayDht(
     const { registrar, peerStore, connectionManager: manager } = components
     const dht = create(
       withParts(components as Components & KadDHTComponents, {
-        // This registrar ignores kad-dht's listener for new peers, so kad-dht does not try to add every peer that connects.
+        // This registrar ignores kad-dht's listener for new peers, so kad-dht does not try to add
+        // every peer that connects.
         registrar: { ...registrar, register: async () => '', unregister: () => {} },
         connectionManager: {
           isDialable: (...target) => manager.isDialable(...target),
@@ -104,7 +109,10 @@ export function overlayDht(
   }, withCheckedRequests)
 }
 
-/** What kad-dht has in place of the peer store. Its tags are dropped, because a program's own kad-dht uses the same names. */
+/**
+ * What kad-dht has in place of the peer store. Its tags are dropped, because a program's own
+ * kad-dht uses the same names.
+ */
 function addressBook(
   table: () => RoutingTable,
   directory: Directory,
@@ -133,8 +141,9 @@ function addressBook(
 }
 
 /**
- * libp2p would adapt a timeout to durations that it measures by the wall clock. If that clock is set back, the timeout becomes NaN, and
- * every query fails from then on. With an infinite interval the measurements have no influence.
+ * libp2p would adapt a timeout to durations that it measures by the wall clock. If that clock is
+ * set back, the timeout becomes NaN, and every query fails from then on. With an infinite interval
+ * the measurements have no influence.
  */
 function fixed(ms: number) {
   return { interval: Number.POSITIVE_INFINITY, minTimeout: ms, maxTimeout: ms }

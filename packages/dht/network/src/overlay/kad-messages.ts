@@ -1,5 +1,5 @@
-// The messages of libp2p's Kademlia (https://github.com/libp2p/specs/tree/master/kad-dht), as far as a lookup needs them. kad-dht does not
-// export its own codec. They are protobuf:
+// The messages of libp2p's Kademlia (https://github.com/libp2p/specs/tree/master/kad-dht), as far
+// as a lookup needs them. kad-dht does not export its own codec. They are protobuf:
 //
 //     Message { 1: type, 2: key, 8: nearer peers, 9: providers }        Peer { 1: multihash of the id, 2: addresses }
 import { violation } from '../faults.ts'
@@ -16,7 +16,10 @@ export const TYPES = {
 
 const FIELDS = { type: 1, key: 2, nearer: 8, providers: 9, id: 1, address: 2 }
 const WIRE = { number: 0, bytes: 2 }
-/** The sizes of the wire types I64 and I32. Kademlia has no such field, but a reader has to skip those that it does not know. */
+/**
+ * The sizes of the wire types I64 and I32. Kademlia has no such field, but a reader has to skip
+ * those that it does not know.
+ */
 const FIXED_BYTES: Partial<Record<number, number>> = { 1: 8, 5: 4 }
 
 /** An honest response names k peers, and perhaps the one whose id is the key. */
@@ -86,7 +89,10 @@ export function withLength(value: Uint8Array, head: number[] = []): Uint8Array[]
   return [Uint8Array.of(...head, rest), value]
 }
 
-/** Splits a protobuf message into its fields. Each begins with a tag, which is 8 × its number + its wire type. A varint follows: the value, or its length. */
+/**
+ * Splits a protobuf message into its fields. Each begins with a tag, which is 8 × its number + its
+ * wire type. A varint follows: the value, or its length.
+ */
 function fieldsOf(message: Buffer): Field[] {
   const fields: Field[] = []
   const damaged = () => violation('a message of the overlay is damaged')

@@ -1,4 +1,5 @@
-// Checks what peers send to kad-dht. By itself it reads messages of 4 MB, and stores the records, peers and addresses in them.
+// Checks what peers send to kad-dht. By itself it reads messages of 4 MB, and stores the records,
+// peers and addresses in them.
 import type { MessageStream, Stream, StreamHandler } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -31,8 +32,9 @@ export function withCheckedRequests(answer: StreamHandler): StreamHandler {
 }
 
 /**
- * This overlay stores no records. A plain kad-dht node cannot know that, so its requests are no faults: a put fails, and a provider record
- * is dropped, because the protocol has no response to it.
+ * This overlay stores no records. A plain kad-dht node cannot know that, so its requests are no
+ * faults: a put fails, and a provider record is dropped, because the protocol has no response to
+ * it.
  */
 async function passRequests(from: Stream, to: Layer): Promise<void> {
   const messages = lpStream(from, {
@@ -49,10 +51,12 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
     if (type === TYPES.addProvider) continue
     if (type === TYPES.putValue || type > TYPES.ping)
       throw new Error('this overlay answers only lookups')
-    // kad-dht refuses a key that is no multihash, so it gets only those of SHA-256, which begin with 0x12. Either response has just the nearer peers.
+    // kad-dht refuses a key that is no multihash, so it gets only those of SHA-256, which begin
+    // with 0x12. Either response has just the nearer peers.
     const served = type === TYPES.getProviders && key?.[0] !== 0x12 ? TYPES.findNode : type
     to.onData(new Uint8ArrayList(...withLength(encodeMessage(served, key))))
-    // The next request waits until this response is sent, so a peer that never reads cannot fill the memory.
+    // The next request waits until this response is sent, so a peer that never reads cannot fill
+    // the memory.
     await new Promise((resolve) => to.addEventListener('idle', resolve, { once: true }))
     await from.onDrain()
   }

@@ -1,5 +1,6 @@
-// A cache of the addresses of the nodes that responses to Kademlia lookups have named. Most of these nodes are never dialled, and an update of libp2p's peer
-// store costs more than a whole response. So an address enters the store only when its node is dialled.
+// A cache of the addresses of the nodes that responses to Kademlia lookups have named. Most of
+// these nodes are never dialled, and an update of libp2p's peer store costs more than a whole
+// response. So an address enters the store only when its node is dialled.
 import { LruMap } from '@halley/model'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
@@ -8,13 +9,19 @@ import { PEER_ADDRESSES, peerAddressText, UDP_VARINT, withinLimit } from '../add
 import type { NodeId } from '../port.ts'
 import type { NamedPeer } from './kad-messages.ts'
 
-/** Enough for the responses of several lookups in a row. A node with one address takes about 300 bytes. */
+/**
+ * Enough for the responses of several lookups in a row. A node with one address takes about 300
+ * bytes.
+ */
 const MAX_NODES = 2_048
 
 /** Bytes are kept as Latin-1 text, because a view would keep its whole message alive. */
 interface Named {
   readonly id: NodeId
-  /** The latest come last. A response adds to them, so that a liar does not erase what the others have said. */
+  /**
+   * The latest come last. A response adds to them, so that a liar does not erase what the others
+   * have said.
+   */
   addresses: readonly string[]
   /** Where it has answered a datagram of the last node that said so. */
   udpAddress?: string | undefined
@@ -32,7 +39,10 @@ export class NamedNodes {
   /** By the multihash of the id. */
   readonly #nodes = new LruMap<string, Named>(MAX_NODES)
 
-  /** Returns the id of the node, or undefined if it has no usable address. @throws Error if the id is invalid */
+  /**
+   * Returns the id of the node, or undefined if it has no usable address.
+   * @throws Error if the id is invalid
+   */
   add(peer: NamedPeer): NodeId | undefined {
     const key = latin1(peer.id)
     const named: Named = this.#nodes.get(key) ?? { id: peerIdOf(peer.id).toString(), addresses: [] }
@@ -63,7 +73,10 @@ export class NamedNodes {
   }
 }
 
-/** The multihash of a peer id has one byte for its code, and one for its size. @throws Error if it is none */
+/**
+ * The multihash of a peer id has one byte for its code, and one for its size.
+ * @throws Error if it is none
+ */
 function peerIdOf(multihash: Uint8Array): PeerId {
   const bytes = new Uint8Array(multihash)
   const [code = -1, size = -1] = bytes

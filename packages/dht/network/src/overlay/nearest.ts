@@ -1,16 +1,18 @@
-// The positions of real nodes in the key space. A node's position is the SHA-256 of the multihash in its peer id, as in every kad-dht of
-// libp2p.
+// The positions of real nodes in the key space. A node's position is the SHA-256 of the multihash
+// in its peer id, as in every kad-dht of libp2p.
 import { nearestTo, targetOf } from '@halley/membership'
 import { memoize } from '@halley/model'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { NodeId } from '../port.ts'
 
-/** Decoding a peer id takes about 10 µs, so this many positions are cached, at about 150 bytes each. */
+/**
+ * Decoding a peer id takes about 10 µs, so this many positions are cached, at about 150 bytes each.
+ */
 const KNOWN_POSITIONS = 4096
 
 /**
- * The position of a node: 32 bytes, which the caller must not change. If the id is not a peer id, as in tests and in the network in memory,
- * the position is the SHA-256 of its UTF-8 bytes.
+ * The position of a node: 32 bytes, which the caller must not change. If the id is not a peer id,
+ * as in tests and in the network in memory, the position is the SHA-256 of its UTF-8 bytes.
  */
 export const nodePosition = memoize(KNOWN_POSITIONS, (id: NodeId) => targetOf(idBytes(id)).position)
 

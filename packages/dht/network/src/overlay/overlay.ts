@@ -1,5 +1,6 @@
-// Drives the overlay of a real node. The decisions are those of the core (membership/src/overlay/overlay.ts); this file gives it kad-dht's
-// routing table, FIND_NODE requests, and timers.
+// Drives the overlay of a real node. The decisions are those of the core
+// (membership/src/overlay/overlay.ts); this file gives it kad-dht's routing table, FIND_NODE
+// requests, and timers.
 import { steadyMs } from '@halley/clock'
 import {
   BUCKET_SIZE,
@@ -98,7 +99,10 @@ export class Overlay {
     return known ?? new Promise((resolve) => (found = resolve))
   }
 
-  /** The roster has dropped a node to make room. The node leaves kad-dht's table too, which has no useful limit of its own. */
+  /**
+   * The roster has dropped a node to make room. The node leaves kad-dht's table too, which has no
+   * useful limit of its own.
+   */
   onEvicted(id: NodeId): void {
     this.core.onEvicted(id)
     void this.#init.table.remove(parsedPeerId(id))
@@ -114,7 +118,10 @@ export class Overlay {
     for (const request of this.#requests) request.abort()
   }
 
-  /** Asks by datagram if it can, and on a stream as soon as that has failed or is overdue. The first answer counts. */
+  /**
+   * Asks by datagram if it can, and on a stream as soon as that has failed or is overdue. The first
+   * answer counts.
+   */
   #ask(id: NodeId, key: Uint8Array, timeoutMs: number, mustConnect: boolean): Promise<Named> {
     const { datagrams } = this.#init
     const { promise, resolve } = Promise.withResolvers<Named>()
@@ -153,7 +160,8 @@ export class Overlay {
       ])
       return named
     } catch {
-      // Other nodes may still name a node that has left. The roster has its own rule for forgetting it.
+      // Other nodes may still name a node that has left. The roster has its own rule for forgetting
+      // it.
       return undefined
     }
   }

@@ -1,7 +1,9 @@
-// Halley's access to kad-dht's routing table: the nodes with which lookups begin, and which this node names to others.
+// Halley's access to kad-dht's routing table: the nodes with which lookups begin, and which this
+// node names to others.
 //
-// Only Halley adds and removes nodes (peers/presence.ts). kad-dht would dial and ping every node that any response names, add visiting
-// nodes, and keep a node that is gone until 20 others compete for its place. Its table holds no addresses, so they are kept here.
+// Only Halley adds and removes nodes (peers/presence.ts). kad-dht would dial and ping every node
+// that any response names, add visiting nodes, and keep a node that is gone until 20 others compete
+// for its place. Its table holds no addresses, so they are kept here.
 import { nearestTo } from '@halley/membership'
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -1,7 +1,8 @@
 // The addresses of Halley's nodes. They enter libp2p's peer store only when their node is dialled.
 //
-// That store drops its oldest strangers when it is full (libp2p/transient-peers.ts), whereas a member of a ring may be offline for days. So these
-// addresses do not expire. Instead the number of nodes is limited.
+// That store drops its oldest strangers when it is full (libp2p/transient-peers.ts), whereas a
+// member of a ring may be offline for days. So these addresses do not expire. Instead the number of
+// nodes is limited.
 import type { Roster } from '@halley/membership'
 import { LruMap } from '@halley/model'
 import type { PeerId, PeerStore } from '@libp2p/interface'
@@ -23,7 +24,10 @@ export class Directory {
   /** What others had said of a node at its last dial, and the store did not have before. */
   readonly #added = new LruMap<NodeId, readonly string[]>(MAX_NODES / 4)
 
-  /** Another node says that the peer can be dialled at these addresses. Addresses that are not valid are ignored. */
+  /**
+   * Another node says that the peer can be dialled at these addresses. Addresses that are not valid
+   * are ignored.
+   */
   learn(peer: NodeId, addresses: readonly string[]): void {
     const added = withinLimit(peerAddresses(addresses)).map(String)
     const all = new Set([...added, ...(this.#learned.get(peer) ?? [])])
@@ -46,9 +50,10 @@ export class Directory {
   }
 
   /**
-   * To be called before a peer is dialled. Only its latest report counts as certified, and so is tried first. libp2p orders reports by the
-   * peer's wall clock, and would prefer old addresses after that clock was set back. What others say replaces what they said before, so that a
-   * liar cannot crowd out the program's addresses.
+   * To be called before a peer is dialled. Only its latest report counts as certified, and so is
+   * tried first. libp2p orders reports by the peer's wall clock, and would prefer old addresses
+   * after that clock was set back. What others say replaces what they said before, so that a liar
+   * cannot crowd out the program's addresses.
    */
   async store(peer: PeerId, peerStore: PeerStore): Promise<void> {
     const id = peer.toString()

@@ -1,8 +1,11 @@
-// Closes idle connections, so that their number grows only with the logarithm of the network's size.
+// Closes idle connections, so that their number grows only with the logarithm of the network's
+// size.
 //
-// A node with more than `keptConnections` offers to close those that it has not used for `idleMs`, except those to its k nearest neighbours
-// and to two nodes at each greater distance. The peer agrees if it does not need the connection either. The two have then "parted": both know that the other is
-// not down, and dial again when they have something to send. A connection that the embedding program uses, or whose peer it has tagged, is not idle.
+// A node with more than `keptConnections` offers to close those that it has not used for `idleMs`,
+// except those to its k nearest neighbours and to two nodes at each greater distance. The peer
+// agrees if it does not need the connection either. The two have then "parted": both know that the
+// other is not down, and dial again when they have something to send. A connection that the
+// embedding program uses, or whose peer it has tagged, is not idle.
 //
 //     A ── {} ──► B        A ◄── {} or { refusal } ── B        A closes the connection
 import { every, onDemand, steadyMs } from '@halley/clock'
@@ -28,7 +31,9 @@ import { readSignal } from '../reach/messages.ts'
 
 /** With more than half of `maxConnections`, a connection is idle after this long. */
 const CROWDED_MS = 2_000
-/** A peer that has refused, or lacks the protocol, is asked again after this many times `idleMs`. */
+/**
+ * A peer that has refused, or lacks the protocol, is asked again after this many times `idleMs`.
+ */
 const ASK_AGAIN = 8
 /** The streams of these protocols stay open while they are idle. */
 const LASTING = [HALLEY_PROTOCOL, LARGE_PROTOCOL, KAD_PROTOCOL, PARTING_PROTOCOL]
@@ -45,7 +50,10 @@ export class IdleConnections {
   readonly #host: Host
   readonly #tuning: NetworkTuning
   readonly #parent: IdleParent
-  /** The peers that were used in the current period, and in the one before. Adding to a set for each frame is cheaper than reading the clock. */
+  /**
+   * The peers that were used in the current period, and in the one before. Adding to a set for each
+   * frame is cheaper than reading the clock.
+   */
   #used = new Set<NodeId>()
   #usedBefore = new Set<NodeId>()
   readonly #askedAt = new WeakMap<Connection, number>()

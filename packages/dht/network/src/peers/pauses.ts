@@ -1,14 +1,16 @@
 // Tells a paused or starved peer from a dead connection, so that its connections are kept.
 //
-// Hanging up helps only if a new connection would do better. With a paused process it would not, and it is costly: all its peers keep dialling, and when
-// it resumes it has a handshake with each of them to make before it can serve. So halfway through a silence, this node opens a bare TCP connection to the
-// peer's port, and sends the first words of a handshake:
+// Hanging up helps only if a new connection would do better. With a paused process it would not,
+// and it is costly: all its peers keep dialling, and when it resumes it has a handshake with each
+// of them to make before it can serve. So halfway through a silence, this node opens a bare TCP
+// connection to the peer's port, and sends the first words of a handshake:
 //
 //   the connection is refused, or never opens   the process or the route is gone   hang up
 //   the peer answers                            only the old connection is dead    hang up
 //   the connection opens, and nobody answers    the process is not running         wait, for up to LONGEST_MS
 //
-// A paused peer is reported as lost at the same moment as a dead one, and as connected when it resumes. Only its socket stays open.
+// A paused peer is reported as lost at the same moment as a dead one, and as connected when it
+// resumes. Only its socket stays open.
 import { connect } from 'node:net'
 import type { Connection } from '@libp2p/interface'
 import { isPlainTcp } from '../datagrams/datagrams.ts'
@@ -55,7 +57,10 @@ export class Pauses {
     return () => cancel()
   }
 
-  /** Dials the peer after half of `ms`, and gives the verdict at its end. Returns a function that cancels this. */
+  /**
+   * Dials the peer after half of `ms`, and gives the verdict at its end. Returns a function that
+   * cancels this.
+   */
   check(connection: Connection, ms: number, onVerdict: (isPaused: boolean) => void): () => void {
     let trial: Trial | undefined
     let cancel = afterAdaptiveTimeout(ms / 2, () => {
@@ -79,7 +84,10 @@ export class Pauses {
     this.#init.onPaused(peer)
   }
 
-  /** Only the machine at the other end of the connection is dialled, whatever addresses the peer has named. */
+  /**
+   * Only the machine at the other end of the connection is dialled, whatever addresses the peer has
+   * named.
+   */
   #try({ direct, remotePeer, remoteAddr }: Connection): Trial | undefined {
     const ip = ipOf(remoteAddr)
     if (!direct || ip === undefined) return undefined

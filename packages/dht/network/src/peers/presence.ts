@@ -1,16 +1,23 @@
-// Keeps track of which peers are connected and which of them speak Halley, and tells the other parts when that changes.
+// Keeps track of which peers are connected and which of them speak Halley, and tells the other
+// parts when that changes.
 //
-// A new peer counts as connected when it has reported its protocols and addresses, and belongs to the same cluster (cluster/access-control.ts). One that
-// has not introduced itself (cluster/introduction.ts) must also answer a test read (probe.ts). A peer without addresses can send and receive
-// frames, but it does not enter the roster (membership/src/overlay/roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor
-// does a visiting node (membership/src/overlay/roles.ts).
+// A new peer counts as connected when it has reported its protocols and addresses, and belongs to
+// the same cluster (cluster/access-control.ts). One that has not introduced itself
+// (cluster/introduction.ts) must also answer a test read (probe.ts). A peer without addresses can
+// send and receive frames, but it does not enter the roster (membership/src/overlay/roster.ts), the
+// list of nodes that may store objects, because nobody could dial it. Nor does a visiting node
+// (membership/src/overlay/roles.ts).
 //
-// A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
-// interruption does not lead to two connections. A peer whose connection was closed as idle (idle.ts) has parted, and is not lost: it stays
-// in the roster and the routing table until a dial fails, or for `abandonAfterMs`. So does a home that was only sighted: it has answered a datagram.
+// A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment
+// later by the other one. So a short interruption does not lead to two connections. A peer whose
+// connection was closed as idle (idle.ts) has parted, and is not lost: it stays in the roster and
+// the routing table until a dial fails, or for `abandonAfterMs`. So does a home that was only
+// sighted: it has answered a datagram.
 //
-// A bootstrap address is dialled until a node answers there. It is `#untried` until its first dial has ended, which the node's start waits for. It is `#unanswered`
-// until it answers or the operator is told. And it is `#awaited` while its node may merely be busy, in which case no key counts as absent yet.
+// A bootstrap address is dialled until a node answers there. It is `#untried` until its first dial
+// has ended, which the node's start waits for. It is `#unanswered` until it answers or the operator
+// is told. And it is `#awaited` while its node may merely be busy, in which case no key counts as
+// absent yet.
 import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
 import type { KnownPeer, Roster } from '@halley/membership'
@@ -55,7 +62,10 @@ export interface PresenceParent {
   onAddresses(peer: NodeId, addresses: readonly string[]): void
   /** A peer of the same cluster is connected, whichever protocols it supports. */
   onAdmitted(connection: Connection, identified: IdentifyResult): void
-  /** This node was alone and found another one, or it reached a bootstrap node: it should make itself known in the overlay. */
+  /**
+   * This node was alone and found another one, or it reached a bootstrap node: it should make
+   * itself known in the overlay.
+   */
   onJoined(): void
 }
 
@@ -77,7 +87,10 @@ export class Presence {
   readonly #parent: PresenceParent
   readonly #tuning: NetworkTuning
   readonly #redialer: Redialer
-  /** Connected, identified peers. The value is the agent string, or undefined if the peer does not speak Halley. */
+  /**
+   * Connected, identified peers. The value is the agent string, or undefined if the peer does not
+   * speak Halley.
+   */
   readonly #identified = new Map<NodeId, string | undefined>()
   /** Those of them that were reported as lost, because they are paused (pauses.ts). */
   readonly #paused = new Set<NodeId>()
@@ -88,7 +101,10 @@ export class Presence {
   /** The agent string that each connection was identified with. */
   readonly #agents = new WeakMap<Connection, string | undefined>()
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
-  /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
+  /**
+   * Peers that are probably still there if their connection ends: it goes through a relay, or this
+   * machine has moved.
+   */
   readonly #expected = new Map<NodeId, 'relayed' | 'moved'>()
   readonly #stopExpiry: () => void
   /** For each peer that was found at a bootstrap address: that address. */
@@ -96,9 +112,15 @@ export class Presence {
   /** What the last dial of each bootstrap address came to. */
   readonly bootstrapDials = new Map<string, string>()
   readonly #untried = new Set<string>()
-  /** Bootstrap addresses that have neither answered nor been reported, and since when they are dialled. */
+  /**
+   * Bootstrap addresses that have neither answered nor been reported, and since when they are
+   * dialled.
+   */
   readonly #unanswered = new Map<string, { readonly sinceMs: number; reason?: string }>()
-  /** Bootstrap addresses that have neither answered nor refused a dial, and until when they are awaited. */
+  /**
+   * Bootstrap addresses that have neither answered nor refused a dial, and until when they are
+   * awaited.
+   */
   readonly #awaited = new Map<string, number>()
   #stopped = false
 
@@ -170,7 +192,10 @@ export class Presence {
     return this.#roster.get(id)?.hasParted === true
   }
 
-  /** Whether the node is neither connected nor lost. A lost one has to be dialled, because a datagram does not show that it can serve. */
+  /**
+   * Whether the node is neither connected nor lost. A lost one has to be dialled, because a
+   * datagram does not show that it can serve.
+   */
   maySight(id: NodeId): boolean {
     return (
       !this.#identified.has(id) &&
@@ -184,7 +209,9 @@ export class Presence {
     return this.#identified.get(id) !== undefined && !this.#bootstrapOf.has(id)
   }
 
-  /** Dials each of these addresses until a node answers there, and again whenever that node is lost. */
+  /**
+   * Dials each of these addresses until a node answers there, and again whenever that node is lost.
+   */
   keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
       this.#untried.add(address)
@@ -230,12 +257,18 @@ export class Presence {
     this.#expected.set(peer, 'moved')
   }
 
-  /** Redials at once after this machine has moved to another network, where unreachable peers may now answer. */
+  /**
+   * Redials at once after this machine has moved to another network, where unreachable peers may
+   * now answer.
+   */
   redialNow(): void {
     this.#redialer.redialNow()
   }
 
-  /** Resolves when the peer is connected and identified. Rejects when it cannot be dialled or `signal` aborts. */
+  /**
+   * Resolves when the peer is connected and identified. Rejects when it cannot be dialled or
+   * `signal` aborts.
+   */
   async reach(peer: PeerId, options: AbortOptions): Promise<void> {
     const id = peer.toString()
     try {
@@ -247,7 +280,10 @@ export class Presence {
     }
   }
 
-  /** A home has answered a lookup at this UDP address. Returns whether it is in the roster. What a connection has shown takes precedence. */
+  /**
+   * A home has answered a lookup at this UDP address. Returns whether it is in the roster. What a
+   * connection has shown takes precedence.
+   */
   sighted(id: NodeId, udpAddress: string, { agent, addresses, metAs }: Sighting): boolean {
     const before = this.#roster.get(id)
     if (this.#stopped || addresses.length === 0 || this.#access.isVisitor(parsedPeerId(id)))
@@ -268,7 +304,10 @@ export class Presence {
     return true
   }
 
-  /** Records where a home answers datagrams, if anywhere. The routing table names it with that address. */
+  /**
+   * Records where a home answers datagrams, if anywhere. The routing table names it with that
+   * address.
+   */
   answersAt(id: NodeId, udpAddress: string | undefined): void {
     const known = this.#roster.get(id)
     const farEnd = udpAddress ?? known?.udpAddress
@@ -280,7 +319,10 @@ export class Presence {
       .catch(() => {})
   }
 
-  /** A peer could not be dialled. The roster decides whether it is forgotten; if so, it also leaves the routing table. */
+  /**
+   * A peer could not be dialled. The roster decides whether it is forgotten; if so, it also leaves
+   * the routing table.
+   */
   dialFailed(id: NodeId): void {
     if (this.#endParting(id))
       this.#redialer.redial(id, false, this.#tuning.redialFirstMs, this.#roster.get(id)?.source)
@@ -308,8 +350,10 @@ export class Presence {
   }
 
   /**
-   * Asks a new peer for its protocols, and whether it belongs to the cluster, then adds it to the routing table of the overlay. Each step is retried, whereas
-   * libp2p would try it only once. A peer on a busy machine may miss that attempt, and would stay unknown for as long as it is connected.
+   * Asks a new peer for its protocols, and whether it belongs to the cluster, then adds it to the
+   * routing table of the overlay. Each step is retried, whereas libp2p would try it only once. A
+   * peer on a busy machine may miss that attempt, and would stay unknown for as long as it is
+   * connected.
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
@@ -349,8 +393,9 @@ export class Presence {
   }
 
   /**
-   * A plain libp2p peer is served even if identify fails twice, and then counts as one that names no protocols. So does any peer behind a
-   * circuit relay that limits the connection, because Halley's protocols do not run there.
+   * A plain libp2p peer is served even if identify fails twice, and then counts as one that names
+   * no protocols. So does any peer behind a circuit relay that limits the connection, because
+   * Halley's protocols do not run there.
    */
   async #identify(connection: Connection, tries: number): Promise<IdentifyResult> {
     const isLimited = connection.limits !== undefined
@@ -393,9 +438,13 @@ export class Presence {
     return undefined
   }
 
-  /** Handles a peer's completed identification. @param agent the node's agent string; undefined if the peer is not a Halley node */
+  /**
+   * Handles a peer's completed identification.
+   * @param agent the node's agent string; undefined if the peer is not a Halley node
+   */
   #onIdentified(connection: Connection, agent: string | undefined): void {
-    // The connection may have closed before the answer was handled. `#onLost` has run then, and does not run again.
+    // The connection may have closed before the answer was handled. `#onLost` has run then, and
+    // does not run again.
     if (this.#stopped || connection.status !== 'open') return
     const id = connection.remotePeer.toString()
     this.#agents.set(connection, agent)
@@ -410,14 +459,18 @@ export class Presence {
     this.#enterRoster(connection)
     this.#redialer.found(id)
     this.#endParting(id)
-    // A different agent under the same id: the peer's process was replaced before we noticed that the old connection was dead.
+    // A different agent under the same id: the peer's process was replaced before we noticed that
+    // the old connection was dead.
     if (before !== undefined && before !== agent) this.#parent.events.onDisconnected(id)
     if (before !== agent) this.#parent.events.onConnected(id, agent)
     if (this.#access.isVisitor(connection.remotePeer)) this.#parent.events.onRole?.(id, false)
     if (wasAlone && this.#roster.size > 0) this.#parent.onJoined()
   }
 
-  /** A peer has pushed new addresses. It may have found its first relay, and can be dialled from now on. */
+  /**
+   * A peer has pushed new addresses. It may have found its first relay, and can be dialled from now
+   * on.
+   */
   #onNewAddresses({ connection, peerId, listenAddrs, protocols }: IdentifyResult): void {
     if (listenAddrs.length > 0)
       this.#addresses.set(connection, withinLimit(listenAddrs).map(String))
@@ -467,7 +520,10 @@ export class Presence {
     return true
   }
 
-  /** Keeps a relayed peer in `#expected` unless it is refused. Otherwise it would be redialled and refused again, forever. */
+  /**
+   * Keeps a relayed peer in `#expected` unless it is refused. Otherwise it would be redialled and
+   * refused again, forever.
+   */
   async #expectAdmitted(relayed: Connection): Promise<void> {
     const id = relayed.remotePeer.toString()
     this.#expected.set(id, 'relayed')
@@ -488,7 +544,10 @@ export class Presence {
     void this.#addToRoutingTable(connection)
   }
 
-  /** If only the route to a peer is gone, as when a relay fails, the peer counts as connected while another route is dialled. */
+  /**
+   * If only the route to a peer is gone, as when a relay fails, the peer counts as connected while
+   * another route is dialled.
+   */
   async #onDisconnect(id: NodeId): Promise<void> {
     const isPlain = this.#identified.has(id) && this.#identified.get(id) === undefined
     const expected = this.#expected.get(id)
@@ -512,8 +571,9 @@ export class Presence {
   }
 
   /**
-   * Whether to restore a connection. A visiting node that has joined a swarm leaves those to other visiting nodes alone, or the swarm could never
-   * close one. Other programs, such as those with gossipsub, rely on the node when a relay fails.
+   * Whether to restore a connection. A visiting node that has joined a swarm leaves those to other
+   * visiting nodes alone, or the swarm could never close one. Other programs, such as those with
+   * gossipsub, rely on the node when a relay fails.
    */
   #needs(id: NodeId): boolean {
     if (this.#parent.mayStore || this.#roster.has(id) || this.#bootstrapOf.has(id)) return true
@@ -535,7 +595,8 @@ export class Presence {
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
     if (bootstrap !== undefined) this.#redialer.redial(bootstrap, true, delayMs)
-    // Near the limit libp2p closes connections on purpose. Redialling these peers would only make it close others.
+    // Near the limit libp2p closes connections on purpose. Redialling these peers would only make
+    // it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
     // Nothing redials a plain kad-dht node, and lookups would keep waiting for them.
@@ -564,7 +625,10 @@ export class Presence {
     return hadParted
   }
 
-  /** Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again later. */
+  /**
+   * Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again
+   * later.
+   */
   async #dial(target: string, signal: AbortSignal): Promise<void> {
     if (!target.startsWith('/')) return this.reach(peerIdFromString(target), { signal })
     const connection = await this.#dialBootstrap(target, signal)
@@ -579,7 +643,10 @@ export class Presence {
     if (this.#identified.get(id) !== undefined) this.#parent.onJoined()
   }
 
-  /** Reports an address that keeps failing. The nodes of a new network may start in any order, so the first failures are normal. */
+  /**
+   * Reports an address that keeps failing. The nodes of a new network may start in any order, so
+   * the first failures are normal.
+   */
   async #dialBootstrap(address: string, signal: AbortSignal): Promise<Connection> {
     const { dialTimeoutMs } = this.#tuning
     const beganMs = steadyMs()

@@ -1,9 +1,10 @@
-// Finds out whether a peer really stores objects. Anybody can advertise Halley's protocol. If that were enough, it would be chosen as
-// a replica, and get a vote on settings and clocks. So a new peer is first sent a read (the probe), and counts as a node once it has
-// answered.
+// Finds out whether a peer really stores objects. Anybody can advertise Halley's protocol. If that
+// were enough, it would be chosen as a replica, and get a vote on settings and clocks. So a new
+// peer is first sent a read (the probe), and counts as a node once it has answered.
 //
-// The code that created the network supplies the frames, because the network does not read messages. But probes are answered in this file, not by that code:
-// nodes that start together would otherwise wait for each other.
+// The code that created the network supplies the frames, because the network does not read
+// messages. But probes are answered in this file, not by that code: nodes that start together would
+// otherwise wait for each other.
 import type { ProbeFrames } from '../cluster/greeting.ts'
 import type { NodeId } from '../port.ts'
 

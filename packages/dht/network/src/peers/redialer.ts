@@ -1,11 +1,13 @@
 // Redials bootstrap addresses and lost peers until they answer.
 //
-// Bootstrap addresses are dialled forever. A lost peer is dialled for `abandonAfterMs`, and longer while no peer is connected, because any
-// of them may be the way back into the network. Redialling continues after the peer was dropped from the list of known nodes (roster.ts).
-// So two halves of a network that were separated for an hour find each other again, even without a bootstrap node.
+// Bootstrap addresses are dialled forever. A lost peer is dialled for `abandonAfterMs`, and longer
+// while no peer is connected, because any of them may be the way back into the network. Redialling
+// continues after the peer was dropped from the list of known nodes (roster.ts). So two halves of a
+// network that were separated for an hour find each other again, even without a bootstrap node.
 //
-// Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies by a quarter at random, so that a node
-// that restarts is not dialled by all others at the same moment.
+// Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies
+// by a quarter at random, so that a node that restarts is not dialled by all others at the same
+// moment.
 import { steadyMs } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
 import type { NetworkTuning } from '../options.ts'
@@ -23,7 +25,10 @@ interface Target {
   dialling: boolean
 }
 
-/** At most this many lost peers are redialled at a time. If all of them are dead, that makes 25 dials a second with pauses of 10 s. */
+/**
+ * At most this many lost peers are redialled at a time. If all of them are dead, that makes 25
+ * dials a second with pauses of 10 s.
+ */
 const MAX_TARGETS = 256
 
 export class Redialer {
@@ -51,8 +56,10 @@ export class Redialer {
   }
 
   /**
-   * Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled forever.
-   * @param source the address that the peer was connected from; the peers of one address get only their share of the redials
+   * Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled
+   * forever.
+   * @param source the address that the peer was connected from; the peers of one address get only
+   *   their share of the redials
    */
   redial(target: string, permanent: boolean, delayMs: number, source: Holder = NO_SOURCE): void {
     if (this.#stopped || this.#targets.has(target)) return

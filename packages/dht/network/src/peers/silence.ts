@@ -1,20 +1,28 @@
 // Has the connections to a peer checked if frames are sent to it, and nothing comes back.
 //
-// TCP doubles its pause after each retransmission. So a connection that has survived a partition of 15 s stays silent for up to 10 s more,
-// while a new one would work at once. The regular pings (libp2p/heartbeats.ts) are too rare to prevent that.
+// TCP doubles its pause after each retransmission. So a connection that has survived a partition of
+// 15 s stays silent for up to 10 s more, while a new one would work at once. The regular pings
+// (libp2p/heartbeats.ts) are too rare to prevent that.
 import type { Connection, Libp2p } from '@libp2p/interface'
 import { checkAlive, type SilenceTimer } from '../libp2p/heartbeats.ts'
 import { isStalled } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 import type { Pauses } from './pauses.ts'
 
-/** Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled counts only once, so the peer is not blamed. */
+/**
+ * Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled
+ * counts only once, so the peer is not blamed.
+ */
 const TICKS = { checkBegins: 2, checkEnds: 9, perTimeout: 10 }
 
-/** The time that is left to a connection whose ping is overdue, once the peer has answered on a new one. */
+/**
+ * The time that is left to a connection whose ping is overdue, once the peer has answered on a new
+ * one.
+ */
 const REPLACED_MS = 100
 
-// Negative values in `#ticks` are marks, which last until the next tick. Deleting the entry for each frame would make the map rehash all the time.
+// Negative values in `#ticks` are marks, which last until the next tick. Deleting the entry for
+// each frame would make the map rehash all the time.
 /** Nothing is awaited from the peer. */
 const HEARD = -1
 /** The peer has sent a frame, which this node may answer. */
@@ -36,7 +44,10 @@ export class Silence {
     host.addEventListener('connection:open', ({ detail }) => this.#opened(detail))
   }
 
-  /** Starts counting the peer's silence. The first frame sent after one was received does not: it is probably a response, which gets no reply. */
+  /**
+   * Starts counting the peer's silence. The first frame sent after one was received does not: it is
+   * probably a response, which gets no reply.
+   */
   sent(peer: NodeId): void {
     const ticks = this.#ticks.get(peer) ?? HEARD
     if (ticks < 0) this.#set(peer, ticks === ASKED ? HEARD : 0)
@@ -77,7 +88,10 @@ export class Silence {
     if (this.#ticks.size === 0) this.stop()
   }
 
-  /** The peer may have given up its older connections during a partition. This node would keep writing to them. */
+  /**
+   * The peer may have given up its older connections during a partition. This node would keep
+   * writing to them.
+   */
   #opened(connection: Connection): void {
     const peer = connection.remotePeer.toString()
     const older = this.#connectionsTo(peer).filter((other) => other !== connection)
@@ -102,7 +116,10 @@ export class Silence {
       )
   }
 
-  /** A connection that is closing takes no pings, and may still have bytes to deliver. A stalled one has a ping in flight. */
+  /**
+   * A connection that is closing takes no pings, and may still have bytes to deliver. A stalled one
+   * has a ping in flight.
+   */
   #connectionsTo(peer: NodeId): Connection[] {
     return this.#host
       .getConnections()

@@ -1,21 +1,26 @@
 // Tells a slow line from a silent peer, so that requests wait for it instead of failing over.
 //
-// A line is slow while bytes keep arriving on it, and complete no frame. Only the receiver sees that, because the sender's system takes
-// megabytes at once. So the receiver answers with an empty frame, a receipt, and both nodes extend the timeouts of their RPCs to each other.
+// A line is slow while bytes keep arriving on it, and complete no frame. Only the receiver sees
+// that, because the sender's system takes megabytes at once. So the receiver answers with an empty
+// frame, a receipt, and both nodes extend the timeouts of their RPCs to each other.
 import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p } from '@libp2p/interface'
 import { onBytesOf } from '../libp2p/heartbeats.ts'
 import { onDisconnect } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 
-/** A receipt is due after this time, and after this many bytes. It comes in time for an RPC down to about 32 kbit/s. */
+/**
+ * A receipt is due after this time, and after this many bytes. It comes in time for an RPC down to
+ * about 32 kbit/s.
+ */
 const RECEIPT = { ms: 250, bytes: 4_096 }
 /** Bytes that follow a longer pause belong to another transfer. */
 const PAUSE_MS = 1_000
 
 /**
- * A full line loses packets, and nothing arrives until TCP has sent them again, which can take two seconds. So a line is reported as slow this many
- * times more, at intervals below the timeout of an RPC.
+ * A full line loses packets, and nothing arrives until TCP has sent them again, which can take two
+ * seconds. So a line is reported as slow this many times more, at intervals below the timeout of an
+ * RPC.
  */
 const REPEAT = { times: 2, ms: 750 }
 

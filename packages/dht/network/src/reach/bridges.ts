@@ -1,10 +1,12 @@
-// Connects a node that has only IPv4 with one that has only IPv6, through a bridge: a node that has both, and relays (relay.ts).
+// Connects a node that has only IPv4 with one that has only IPv6, through a bridge: a node that has
+// both, and relays (relay.ts).
 //
 //     A (IPv4) ──► B's IPv6 address                                       fails
 //     A ── { to: B } ──► bridge ── { from: A } ──► B (IPv6)               the bridge dials B first, if the two are not connected
 //
-// A node tries bridges only after a dial has failed, and only if the peer has an IP version in which this node has no connection. So B needs
-// neither to be a client of the relay nor to have further addresses, and a direct route is always preferred.
+// A node tries bridges only after a dial has failed, and only if the peer has an IP version in
+// which this node has no connection. So B needs neither to be a client of the relay nor to have
+// further addresses, and a direct route is always preferred.
 import { steadyMs } from '@halley/clock'
 import type { Roster } from '@halley/membership'
 import { type Connection, isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
@@ -33,7 +35,10 @@ type Dial = Libp2p['dial']
 
 /** How many bridges one dial tries. */
 const BRIDGES = 3
-/** How long a bridge dials on behalf of another node, which itself waits five seconds. MAX_DIALS limits how many such dials run at a time. */
+/**
+ * How long a bridge dials on behalf of another node, which itself waits five seconds. MAX_DIALS
+ * limits how many such dials run at a time.
+ */
 const DIAL_MS = 3_000
 const MAX_DIALS = 64
 /** How long a dial that found no bridge is reported. */
@@ -52,7 +57,10 @@ export class Bridges {
     | { readonly family: IpFamily; readonly isFull: boolean; readonly atMs: number }
     | undefined
 
-  /** From now on every dial of the host tries bridges, also those of the overlay and of a program's services. */
+  /**
+   * From now on every dial of the host tries bridges, also those of the overlay and of a program's
+   * services.
+   */
   constructor(host: Host, roster: Roster) {
     this.#host = host
     this.#roster = roster
@@ -79,7 +87,10 @@ export class Bridges {
 
   // ── this node as a bridge ──
 
-  /** The connection to which this node relays for a peer. Undefined if it is no bridge, or cannot reach that node directly. */
+  /**
+   * The connection to which this node relays for a peer. Undefined if it is no bridge, or cannot
+   * reach that node directly.
+   */
   async connectionTo(id: NodeId, asker: Connection): Promise<Connection | undefined> {
     if (!mayHaveBoth(this.#host.getMultiaddrs().map(String))) return undefined
     const peer = peerIdFromString(id)
@@ -149,7 +160,10 @@ export class Bridges {
     }
   }
 
-  /** Bridges are tried in random order, so that they share the work. Peers outside the roster come last: they may be bridges. */
+  /**
+   * Bridges are tried in random order, so that they share the work. Peers outside the roster come
+   * last: they may be bridges.
+   */
   #routesTo(peer: PeerId): Multiaddr[] {
     const hidden = [...this.#relays].filter((relay) => this.#addressesAt(relay) === undefined)
     return [...shuffled(this.#bridges()), ...shuffled(hidden)]
@@ -159,7 +173,10 @@ export class Bridges {
       .map((bridge) => behindRelay(bridge).encapsulate(`/p2p/${peer}`))
   }
 
-  /** Remembers a dial that failed because this machine has the other IP version only, and not because the peer is down. */
+  /**
+   * Remembers a dial that failed because this machine has the other IP version only, and not
+   * because the peer is down.
+   */
   #noteFailure(missing: IpFamily, addresses: readonly Multiaddr[], failure: unknown): void {
     if (familiesOf(addresses).size > 1 || this.#bridges().length > 0) return
     const own = new OwnNetworks().addresses.map((ip) => (ip.includes(':') ? 'IPv6' : 'IPv4'))
@@ -177,7 +194,10 @@ export class Bridges {
     return this.#roster.get(remotePeer.toString())?.addresses
   }
 
-  /** An IP version of these addresses in which this node has no connection. An address of the machine proves no route, a connection does. */
+  /**
+   * An IP version of these addresses in which this node has no connection. An address of the
+   * machine proves no route, a connection does.
+   */
   #missingFamily(addresses: readonly Multiaddr[]): IpFamily | undefined {
     const connected = this.#connectedFamilies()
     return [...familiesOf(addresses)].find((family) => !connected.has(family))

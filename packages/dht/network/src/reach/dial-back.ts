@@ -3,10 +3,12 @@
 //     node ── { port: 4001 } ──► peer      the peer dials the request's source address, at this port
 //     node ◄── { at, isOpen } ── peer      `also` adds the peer's own public addresses, because it advertises only those that are proved
 //
-// With `isWebSocket` it dials a WebSocket. Behind a proxy it sees the proxy's address, so the test fails and the node takes relays.
+// With `isWebSocket` it dials a WebSocket. Behind a proxy it sees the proxy's address, so the test
+// fails and the node takes relays.
 //
-// A peer dials only the requester's own address, and only once at a time per node, so it cannot be aimed at a third machine. The dial ends
-// as soon as the other end has proved its peer id. That proof is needed because a router may forward the port to another machine.
+// A peer dials only the requester's own address, and only once at a time per node, so it cannot be
+// aimed at a third machine. The dial ends as soon as the other end has proved its peer id. That
+// proof is needed because a router may forward the port to another machine.
 import type { Connection, ConnectionGater, Libp2p, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { openStream } from '../libp2p/dial.ts'
@@ -37,7 +39,10 @@ export class DialBack {
   /** The peers whose dial this node expects, each with the connection on which it has asked. */
   readonly #expected = new Map<NodeId, Connection>()
 
-  /** Ends a dial-back on both sides as soon as the peer ids are proved. If it became a connection, libp2p would put streams on it just before it ends. */
+  /**
+   * Ends a dial-back on both sides as soon as the peer ids are proved. If it became a connection,
+   * libp2p would put streams on it just before it ends.
+   */
   readonly gater: ConnectionGater = {
     denyInboundEncryptedConnection: (peer) => {
       const asked = this.#expected.get(peer.toString())
@@ -69,7 +74,10 @@ export class DialBack {
     }
   }
 
-  /** Answers a peer. @param own the public addresses of this node, which the peer may try in turn */
+  /**
+   * Answers a peer.
+   * @param own the public addresses of this node, which the peer may try in turn
+   */
   async accept(
     libp2p: Libp2p,
     stream: Stream,
@@ -120,7 +128,10 @@ export class DialBack {
   }
 }
 
-/** A connection that was dialled by name, and leads to the requested port, is the proof itself. A network's first node may have no others. */
+/**
+ * A connection that was dialled by name, and leads to the requested port, is the proof itself. A
+ * network's first node may have no others.
+ */
 function provedBy(
   connection: Connection,
   { port, isWebSocket }: DialBackRequest

@@ -1,5 +1,6 @@
-// Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its peer directly if the peer is publicly
-// reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
+// Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its
+// peer directly if the peer is publicly reachable or in the same local network. Otherwise the two
+// nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { isPrivate } from '@libp2p/utils'
@@ -18,7 +19,10 @@ import { directly, isRelayed } from './relayed-transport.ts'
 /** How often a replaced connection is checked. It is closed once no stream there carries data. */
 const CLOSE_MS = 2_000
 const DIAL_MS = 5_000
-/** How long a punch waits for the dial of private addresses. They answer at once or never, because many LANs have the same ones. */
+/**
+ * How long a punch waits for the dial of private addresses. They answer at once or never, because
+ * many LANs have the same ones.
+ */
 const LAN_MS = 100
 /** A router or a busy machine may lose the first packets. */
 const TRIES = 3
@@ -78,7 +82,10 @@ function carriesData({ protocol }: Stream): boolean {
   return protocol === HALLEY_PROTOCOL || protocol === LARGE_PROTOCOL || !isOwnProtocol(protocol)
 }
 
-/** The addresses at which a relayed peer might be dialled directly. A peer that has relay addresses is unreachable, except from its own local network and at the public addresses that it has proved. */
+/**
+ * The addresses at which a relayed peer might be dialled directly. A peer that has relay addresses
+ * is unreachable, except from its own local network and at the public addresses that it has proved.
+ */
 export function addressesToTry(addresses: readonly Multiaddr[], own: OwnNetworks): Multiaddr[] {
   const direct = addresses.filter((address) => !isRelayed(address))
   if (direct.length === addresses.length) return direct

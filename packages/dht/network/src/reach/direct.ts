@@ -34,7 +34,10 @@ export type SecureStream = (wanted: Wanted) => Promise<DirectConnection>
 
 const HANDSHAKE_MS = 10_000
 const CLOSE_MS = 1_000
-/** Seconds without a byte from the peer. They are counted in ticks, so a pause of this process is no silence. */
+/**
+ * Seconds without a byte from the peer. They are counted in ticks, so a pause of this process is no
+ * silence.
+ */
 const QUIET = { ping: 4, silent: 10, dead: 55 }
 /** Seconds for which a connection stays after its last channel, in case another follows. */
 const LINGER = 10

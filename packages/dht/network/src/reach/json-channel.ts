@@ -1,6 +1,7 @@
-// The transport of the NAT traversal protocols in this folder: a short exchange of JSON messages at the start of a stream, after which the
-// stream may carry other bytes. No message is read without a parser (messages.ts). An invalid one aborts the stream as a fault of the peer
-// (faults.ts). The first message may follow the proposal of the stream's protocol at once (libp2p/optimistic.ts).
+// The transport of the NAT traversal protocols in this folder: a short exchange of JSON messages at
+// the start of a stream, after which the stream may carry other bytes. No message is read without a
+// parser (messages.ts). An invalid one aborts the stream as a fault of the peer (faults.ts). The
+// first message may follow the proposal of the stream's protocol at once (libp2p/optimistic.ts).
 import type { Stream } from '@libp2p/interface'
 import { type LengthPrefixedStream, lpStream } from '@libp2p/utils'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -45,7 +46,10 @@ export class JsonChannel {
     }
   }
 
-  /** Sends a request. Resolves to the reason if the peer refuses it. @throws Error as `receive` does */
+  /**
+   * Sends a request. Resolves to the reason if the peer refuses it.
+   * @throws Error as `receive` does
+   */
   async request(message: object): Promise<string | undefined> {
     await this.send(message)
     return this.receive(readRefusal)

@@ -1,5 +1,5 @@
-// Validating parsers for the messages of NAT traversal: dial-back, relay and hole punching (packages/dht/model/wire.md). Unknown fields are ignored,
-// because a later version may add some.
+// Validating parsers for the messages of NAT traversal: dial-back, relay and hole punching
+// (packages/dht/model/wire.md). Unknown fields are ignored, because a later version may add some.
 import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -34,11 +34,17 @@ export interface PunchOffer {
   /** The id of the sender's UDX stream. */
   readonly id: number
   readonly at: readonly Endpoint[]
-  /** Always sent. Without it, the previous release would not resume the stream (resumable-stream.ts). */
+  /**
+   * Always sent. Without it, the previous release would not resume the stream
+   * (resumable-stream.ts).
+   */
   readonly resumes?: true
 }
 
-/** The maximum number of addresses of a peer that a punch sends to. It is small because the peer could name a victim's addresses. */
+/**
+ * The maximum number of addresses of a peer that a punch sends to. It is small because the peer
+ * could name a victim's addresses.
+ */
 export const PUNCH_ADDRESSES = 4
 
 /** A message without content. */

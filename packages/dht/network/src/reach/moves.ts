@@ -1,8 +1,9 @@
-// Detects dead connections quickly, where TCP would take minutes. Connections die silently when the machine moves to another network, as a
-// laptop does, or when a relay loses power.
+// Detects dead connections quickly, where TCP would take minutes. Connections die silently when the
+// machine moves to another network, as a laptop does, or when a relay loses power.
 //
-// This file decides when a connection is checked (libp2p/heartbeats.ts), and how long it may be silent. If it is dead, this node redials the
-// peer at once, and tells it to close the old connection too. If it is only stalled (libp2p/stalls.ts), the peer is told to stall it as well.
+// This file decides when a connection is checked (libp2p/heartbeats.ts), and how long it may be
+// silent. If it is dead, this node redials the peer at once, and tells it to close the old
+// connection too. If it is only stalled (libp2p/stalls.ts), the peer is told to stall it as well.
 import { every, steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
@@ -19,10 +20,16 @@ import { isViaRelay } from './relayed-transport.ts'
 const POLL_MS = 2_000
 /** How often the `vital` connections are pinged. */
 const VITAL_MS = 5_000
-/** The ping timeouts of a connection whose route has changed. GONE_MS applies if this machine has lost an address, because the connection is then probably dead. */
+/**
+ * The ping timeouts of a connection whose route has changed. GONE_MS applies if this machine has
+ * lost an address, because the connection is then probably dead.
+ */
 const MOVED_MS = 2_500
 const GONE_MS = 1_000
-/** The ping timeout at other times. The peer may just be busy, and dropping it would add to the load of an overloaded network. */
+/**
+ * The ping timeout at other times. The peer may just be busy, and dropping it would add to the load
+ * of an overloaded network.
+ */
 const BUSY_MS = 15_000
 const NOTIFY_TIMEOUT_MS = 5_000
 /** In a notice, and in its answer: the sender still has an older connection. */
@@ -46,8 +53,10 @@ export class Moves {
 
   /**
    * @param onMove called when the addresses of this machine have changed
-   * @param onRouteLost called before a connection is closed after a move; the route is gone, not the peer
-   * @param vital the connections on which others depend, and which are therefore checked all the time
+   * @param onRouteLost called before a connection is closed after a move; the route is gone, not
+   *   the peer
+   * @param vital the connections on which others depend, and which are therefore checked all the
+   *   time
    */
   constructor(
     libp2p: Libp2p,
@@ -88,7 +97,10 @@ export class Moves {
     this.#notify(connection, speaksHalley).catch(() => {})
   }
 
-  /** Tells the peer what has become of the older connections to it. The stalled ones end if it has none of them any longer. */
+  /**
+   * Tells the peer what has become of the older connections to it. The stalled ones end if it has
+   * none of them any longer.
+   */
   async #notify(connection: Connection, speaksHalley: boolean): Promise<void> {
     let hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
     const stalled = this.#libp2p.getConnections(connection.remotePeer).filter(isStalled)
@@ -112,11 +124,15 @@ export class Moves {
     for (const old of kept) hangUp(old, 'the peer has given up this connection')
   }
 
-  /** Handles a peer's notice, sent on its new connection, that it has closed or stalled its older ones. */
+  /**
+   * Handles a peer's notice, sent on its new connection, that it has closed or stalled its older
+   * ones.
+   */
   async accept(stream: Stream, { id, remotePeer }: Connection): Promise<void> {
     const others = this.#libp2p.getConnections(remotePeer).filter((other) => other.id !== id)
     if (await saysKept(stream)) {
-      // Nothing is closed, because both nodes may have redialled, and so each would close the other's new connection.
+      // Nothing is closed, because both nodes may have redialled, and so each would close the
+      // other's new connection.
       if (others.filter(stall).length > 0) stream.send(KEPT)
     } else for (const other of others) hangUp(other, 'the peer has given up this connection')
     await stream.close()
@@ -144,7 +160,10 @@ export class Moves {
     this.#pinging.delete(connection)
   }
 
-  /** A connection that keeps its route, as when only a container has ended, is not hurried: an upload on a slow line hears nothing for seconds. */
+  /**
+   * A connection that keeps its route, as when only a container has ended, is not hurried: an
+   * upload on a slow line hears nothing for seconds.
+   */
   async #checkAfterMove(connection: Connection, hurriedMs: number): Promise<void> {
     const change = await this.#routeChangeOf(connection)
     await this.#check(
@@ -156,8 +175,9 @@ export class Moves {
   }
 
   /**
-   * A machine that is offline may get its address back. One that has moved sends from another address, and has no use for the connection. It has also moved
-   * if it has a new address but no route, as in a network that lacks the connection's version of IP.
+   * A machine that is offline may get its address back. One that has moved sends from another
+   * address, and has no use for the connection. It has also moved if it has a new address but no
+   * route, as in a network that lacks the connection's version of IP.
    */
   async #routeChangeOf(connection: Connection): Promise<'none' | 'offline' | 'moved'> {
     const start = this.#starts.get(connection)
@@ -168,7 +188,9 @@ export class Moves {
     return before !== undefined && hasNewAddress ? 'moved' : 'offline'
   }
 
-  /** @param onLost called for each peer that a dead connection leads to, also those behind a relay */
+  /**
+   * @param onLost called for each peer that a dead connection leads to, also those behind a relay
+   */
   async #check(
     connection: Connection,
     ms: number,

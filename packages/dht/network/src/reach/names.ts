@@ -1,5 +1,6 @@
-// Finds the IP address of a peer that was dialled by its name, as in /dns4/node.example/tcp/4001. Hole punching, datagrams and the test of
-// reachability need it, and libp2p does not tell it. The connection keeps the name, so redials and relay addresses follow a server that moves.
+// Finds the IP address of a peer that was dialled by its name, as in /dns4/node.example/tcp/4001.
+// Hole punching, datagrams and the test of reachability need it, and libp2p does not tell it. The
+// connection keeps the name, so redials and relay addresses follow a server that moves.
 import type { LookupAddress } from 'node:dns'
 import dns from 'node:dns/promises'
 import { isIP } from 'node:net'
@@ -12,14 +13,19 @@ import { ipOf } from './own-networks.ts'
 type NameEvents = Pick<NetworkEvents, 'onNameFailed'>
 
 const NAME = /^\/dns([46]?)\/([^/]+)/
-/** A peer is admitted only after the lookup, which has to leave it most of a dial's five seconds. */
+/**
+ * A peer is admitted only after the lookup, which has to leave it most of a dial's five seconds.
+ */
 const LOOKUP_MS = 2_000
 
 const farEnds = new WeakMap<object, string>()
 /** The connections whose name has only one address in their IP version. */
 const unambiguous = new WeakSet<object>()
 
-/** The connection's remote address. Once its peer is admitted, that has an IP address in place of a name. */
+/**
+ * The connection's remote address. Once its peer is admitted, that has an IP address in place of a
+ * name.
+ */
 export function farEndOf(connection: Pick<Connection, 'remoteAddr'>): string {
   return farEnds.get(connection) ?? connection.remoteAddr.toString()
 }
@@ -29,7 +35,10 @@ export function certainFarEndOf(connection: Pick<Connection, 'remoteAddr'>): str
   return unambiguous.has(connection) ? farEnds.get(connection) : undefined
 }
 
-/** The IP addresses of the name in an address, if it has one. A failed lookup is reported and finds none, because a connection works without them. */
+/**
+ * The IP addresses of the name in an address, if it has one. A failed lookup is reported and finds
+ * none, because a connection works without them.
+ */
 export async function lookUp(address: string, events: NameEvents): Promise<LookupAddress[]> {
   const [, family, name] = NAME.exec(address) ?? []
   if (name === undefined) return []
@@ -47,8 +56,9 @@ async function timeOut(): Promise<never> {
 }
 
 /**
- * Records which of a name's addresses the connection leads to. A name may stand for both IP versions, and for several servers. So the best
- * address has the version in which the peer sees this node, and is one that the peer lists.
+ * Records which of a name's addresses the connection leads to. A name may stand for both IP
+ * versions, and for several servers. So the best address has the version in which the peer sees
+ * this node, and is one that the peer lists.
  */
 export function noteFarEnd(
   connection: Pick<Connection, 'remoteAddr'>,

@@ -1,5 +1,5 @@
-// A snapshot of this machine's IP addresses and their subnets. NAT traversal uses it to tell local peers from remote ones, and to notice
-// when the machine has moved to another network.
+// A snapshot of this machine's IP addresses and their subnets. NAT traversal uses it to tell local
+// peers from remote ones, and to notice when the machine has moved to another network.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { BlockList, isIPv6 } from 'node:net'
@@ -20,7 +20,10 @@ export const FAMILIES: readonly IpFamily[] = ['IPv4', 'IPv6']
 export class OwnNetworks {
   /** The subnet of each address of this machine. */
   readonly #networks = new Map<string, BlockList>()
-  /** The results of `towards`. Every peer is checked again and again, and each check of a subnet parses the address. */
+  /**
+   * The results of `towards`. Every peer is checked again and again, and each check of a subnet
+   * parses the address.
+   */
   readonly #towards = new LruMap<string, { readonly own: string | undefined }>(CACHED)
   /** The hardware address of the interface that has each address. */
   readonly #macs = new Map<string, string>()
@@ -63,7 +66,10 @@ export class OwnNetworks {
     return found.own
   }
 
-  /** Names the address and the interface from which this machine now sends to `ip`. Undefined if the system knows no route, or does not tell. */
+  /**
+   * Names the address and the interface from which this machine now sends to `ip`. Undefined if the
+   * system knows no route, or does not tell.
+   */
   async routeTo(ip: string): Promise<string | undefined> {
     if (isLoopbackIp(ip)) return 'loopback'
     const address = await sourceTowards(ip)
@@ -76,7 +82,10 @@ export class OwnNetworks {
   }
 }
 
-/** The address from which this machine sends to `ip`. Undefined if the system knows no route, or does not tell. */
+/**
+ * The address from which this machine sends to `ip`. Undefined if the system knows no route, or
+ * does not tell.
+ */
 export async function sourceTowards(ip: string): Promise<string | undefined> {
   const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4')
   try {

@@ -1,5 +1,5 @@
-// The relays that this node is a client of (relay.ts), and the addresses at which others reach it there. reachability.ts decides for which
-// IP versions it needs them.
+// The relays that this node is a client of (relay.ts), and the addresses at which others reach it
+// there. reachability.ts decides for which IP versions it needs them.
 import { steadyMs } from '@halley/clock'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -146,7 +146,10 @@ export class OwnRelays {
   }
 }
 
-/** Undefined if the peer has not answered. If it is merely busy, it is asked again at the next check. */
+/**
+ * Undefined if the peer has not answered. If it is merely busy, it is asked again at the next
+ * check.
+ */
 async function becomeClient(connection: Connection): Promise<boolean | undefined> {
   try {
     const stream = await proposeStream(connection, RELAY_PROTOCOL, RELAY_ANSWER_MS)

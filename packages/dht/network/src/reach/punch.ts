@@ -1,11 +1,13 @@
-// UDP hole punching: opens a direct connection between two nodes behind NAT. They coordinate over their relayed connection:
+// UDP hole punching: opens a direct connection between two nodes behind NAT. They coordinate over
+// their relayed connection:
 //
 //     A ◄── { token, id, at } ──► B      at: the public addresses of the node's UDP socket
 //     A ◄── {} ──► B                     A sends this with its offer, and B echoes it
 //     A ── {} ──► B                      both send probes to each other's addresses (udp-socket.ts), at the same moment
 //     A ◄── { isFound } ──► B            the stream between the two sockets then becomes an ordinary connection
 //
-// Punching fails if both NATs are symmetric, using a different port for each destination. The relay then stays in use.
+// Punching fails if both NATs are symmetric, using a different port for each destination. The relay
+// then stays in use.
 import { randomBytes, randomInt } from 'node:crypto'
 import { isIP } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -32,13 +34,18 @@ import { resumable } from './resumable-stream.ts'
 import { type ByteStream, UdpSocket } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
-/** Timeouts: for learning this node's public address, for the probes, and for the whole exchange. */
+/**
+ * Timeouts: for learning this node's public address, for the probes, and for the whole exchange.
+ */
 const ADDRESS_TIMEOUT_MS = 1_000
 const PROBE_TIMEOUT_MS = 4_000
 const PUNCH_TIMEOUT_MS = 20_000
 /** The limit on concurrent punches that peers have begun. Each sends up to 80 packets a second. */
 const MAX_PUNCHES = 64
-/** Addresses for documentation, which stand for the Internet when the system is asked for a route. Nothing is sent to them. */
+/**
+ * Addresses for documentation, which stand for the Internet when the system is asked for a route.
+ * Nothing is sent to them.
+ */
 const ANYWHERE = ['192.0.2.1', '2001:db8::1']
 
 export class Punch {
@@ -67,7 +74,10 @@ export class Punch {
     this.#observers = observers
   }
 
-  /** Asks for this node's public address while the two ends of a new relayed connection meet, which saves its first punch a round trip. */
+  /**
+   * Asks for this node's public address while the two ends of a new relayed connection meet, which
+   * saves its first punch a round trip.
+   */
   async prepare(relayed: Connection): Promise<void> {
     if (relayed.limits !== undefined || this.#observers().length === 0) return
     const socket = await this.#socketFor(relayed)
@@ -101,7 +111,10 @@ export class Punch {
     }
   }
 
-  /** A node that listens only on loopback, or not at all, punches too. But it opens no socket for a connection within its machine. */
+  /**
+   * A node that listens only on loopback, or not at all, punches too. But it opens no socket for a
+   * connection within its machine.
+   */
   async #socketFor(connection: Connection): Promise<UdpSocket | undefined> {
     if (this.#listenIps.length === 0 && isLoopbackIp(ipOf(farEndOf(connection)))) return undefined
     this.#socket ??= UdpSocket.open(onlyAddressOf(this.#listenIps)).catch((error: unknown) => {
@@ -136,7 +149,8 @@ export class Punch {
       peerToken = other.token
       await channel.receive(readSignal)
       const roundTripMs = await roundTrip
-      // Both begin when the initiator's last signal arrives, so that each NAT sees an outgoing packet before the first incoming one.
+      // Both begin when the initiator's last signal arrives, so that each NAT sees an outgoing
+      // packet before the first incoming one.
       await channel.send({})
       if (roundTripMs === undefined) await channel.receive(readSignal)
       else await pause(roundTripMs / 2)
@@ -168,7 +182,10 @@ export class Punch {
     }
   }
 
-  /** The socket's public and local addresses. An offer has room for only a few, so the best one of each kind comes before the others. */
+  /**
+   * The socket's public and local addresses. An offer has room for only a few, so the best one of
+   * each kind comes before the others.
+   */
   async #addresses(socket: UdpSocket): Promise<Endpoint[]> {
     const bound = onlyAddressOf(this.#listenIps)
     const ask = async (node: Endpoint): Promise<Endpoint | undefined> => {
@@ -183,7 +200,8 @@ export class Punch {
     const firstSeen = [4, 6].flatMap(
       (version) => seen.find(({ host }) => isIP(host) === version) ?? []
     )
-    // A firewall admits answers only to the address that the machine sends from, and with IPv6 it often has several.
+    // A firewall admits answers only to the address that the machine sends from, and with IPv6 it
+    // often has several.
     const sources = (await Promise.all(ANYWHERE.map(sourceTowards))).filter(
       (ip) => ip !== undefined
     )
@@ -202,7 +220,10 @@ export class Punch {
   }
 }
 
-/** The address to which `listen` confines the socket. A wildcard, or addresses of both IP versions, leave it open to all. */
+/**
+ * The address to which `listen` confines the socket. A wildcard, or addresses of both IP versions,
+ * leave it open to all.
+ */
 function onlyAddressOf(listenIps: readonly string[]): string | undefined {
   const hasWildcard = listenIps.some((ip) => ip === '0.0.0.0' || ip === '::')
   return hasWildcard || new Set(listenIps.map(isIP)).size > 1 ? undefined : listenIps[0]

@@ -1,13 +1,19 @@
-// Determines for each IP version whether other nodes can dial this one, and so which addresses it advertises.
+// Determines for each IP version whether other nodes can dial this one, and so which addresses it
+// advertises.
 //
-//   1. An inbound connection proves reachability in its version. A few peers are also asked to dial back (dial-back.ts). If there are peers
-//      in other networks, only they count, because a neighbour behind the same router can always connect.
-//   2. The node advertises the public address at which it was dialled back: its own, or that of a router which forwards the port.
-//   3. Where it is unreachable, it advertises addresses at relays (own-relays.ts). It does so at once if its peers see an address that is not
-//      its own, because it is then behind NAT, or if it listens only on loopback and has peers on other machines.
-//   4. A test needs a connection in its version. So a node that listens in a version in which it has no peer dials one.
+//   1. An inbound connection proves reachability in its version. A few peers are also asked to dial
+//      back (dial-back.ts). If there are peers in other networks, only they count, because a
+//      neighbour behind the same router can always connect.
+//   2. The node advertises the public address at which it was dialled back: its own, or that of a
+//      router which forwards the port.
+//   3. Where it is unreachable, it advertises addresses at relays (own-relays.ts). It does so at
+//      once if its peers see an address that is not its own, because it is then behind NAT, or if
+//      it listens only on loopback and has peers on other machines.
+//   4. A test needs a connection in its version. So a node that listens in a version in which it
+//      has no peer dials one.
 //
-// Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and when the machine moves to another network.
+// Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and
+// when the machine moves to another network.
 import { every, onDemand, steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
@@ -32,9 +38,15 @@ import {
 import { OwnRelays } from './own-relays.ts'
 import { isRelayed } from './relayed-transport.ts'
 
-/** The number of peers asked to dial back in each IP version. With three, one may be gone and another may lie. */
+/**
+ * The number of peers asked to dial back in each IP version. With three, one may be gone and
+ * another may lie.
+ */
 const PEERS = 3
-/** How long a dial-back result stays valid. An unreachable node asks again sooner, because its operator may be setting up port forwarding. */
+/**
+ * How long a dial-back result stays valid. An unreachable node asks again sooner, because its
+ * operator may be setting up port forwarding.
+ */
 const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
 /** A node that is not known to be reachable tries again after this time. */
@@ -47,7 +59,10 @@ const PLAIN_TCP = /^\/ip[46]\/[^/]+\/tcp\/\d+(\/p2p\/\w+)?$/
 /** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
   readonly isOpen: boolean
-  /** Where this node was dialled back, and whether it answered there. Absent if the peer has only connected by itself. */
+  /**
+   * Where this node was dialled back, and whether it answered there. Absent if the peer has only
+   * connected by itself.
+   */
   readonly at?: string
   readonly isProved?: boolean
   readonly atMs: number
@@ -60,8 +75,8 @@ export type IdentifyInfo = Pick<
 >
 
 /**
- * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
- * of the dial-backs succeeded.
+ * Whether others can dial a node; undefined if that is not known. A dial may also fail because the
+ * peer is busy, so it is enough that half of the dial-backs succeeded.
  */
 export function verdictOf(results: readonly DialBackResult[]): boolean | undefined {
   if (results.length === 0) return undefined
@@ -95,7 +110,10 @@ export class Reachability {
     IPv4: new Map<NodeId, DialBackResult>(),
     IPv6: new Map<NodeId, DialBackResult>()
   }
-  /** The addresses of rule 2. They outlast the results, so that they are not withdrawn while a test is repeated. */
+  /**
+   * The addresses of rule 2. They outlast the results, so that they are not withdrawn while a test
+   * is repeated.
+   */
   readonly #proved = new Map<IpFamily, readonly string[]>()
   readonly #relays = new OwnRelays({
     needed: () => this.#needingRelays(),
@@ -104,13 +122,19 @@ export class Reachability {
   })
   /** The peers that are connected directly. */
   readonly #peers = new Map<Connection, IdentifyInfo>()
-  /** The public addresses that each peer has named with a dial-back. It may not have proved them yet. */
+  /**
+   * The public addresses that each peer has named with a dial-back. It may not have proved them
+   * yet.
+   */
   readonly #untested = new WeakMap<Connection, readonly string[]>()
   /** The addresses that each peer has advertised last. */
   readonly #reported = new WeakMap<Connection, Multiaddr[]>()
   #cachedEligible: Eligible | undefined
   #networks = new OwnNetworks()
-  /** Caches of `directAddresses` and `#listening`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
+  /**
+   * Caches of `directAddresses` and `#listening`. libp2p parses all addresses, and may list the
+   * machine's interfaces, each time that it is asked.
+   */
   #direct: readonly string[] | undefined
   #cachedListening: readonly string[] | undefined
   readonly #behindNat = new Set<IpFamily>()
@@ -150,8 +174,8 @@ export class Reachability {
   }
 
   /**
-   * Whether others can dial this node in any IP version. An operator who announces an address is believed, because the address may be that of
-   * another machine.
+   * Whether others can dial this node in any IP version. An operator who announces an address is
+   * believed, because the address may be that of another machine.
    */
   get isOpen(): boolean | undefined {
     return this.#believed(this.#verdict())
@@ -161,7 +185,10 @@ export class Reachability {
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
-  /** Undefined while it is not known. `#request` is undefined if this node has no port that peers could dial back. */
+  /**
+   * Undefined while it is not known. `#request` is undefined if this node has no port that peers
+   * could dial back.
+   */
   #verdict(): boolean | undefined {
     if (this.#request('IPv4') !== undefined) {
       const verdicts = [...this.#eligible.peers.keys()].map((family) => this.#verdictIn(family))
@@ -169,8 +196,9 @@ export class Reachability {
       return verdicts.length === 0 || verdicts.includes(undefined) ? undefined : false
     }
     if (this.directAddresses().length === 0) return false
-    // No dial-back is possible behind a proxy, or with the embedding program's own transport, so an inbound connection is the proof. It must come from
-    // another network, unless the operator has announced an address: connections through a proxy seem to be local.
+    // No dial-back is possible behind a proxy, or with the embedding program's own transport, so an
+    // inbound connection is the proof. It must come from another network, unless the operator has
+    // announced an address: connections through a proxy seem to be local.
     const isProof = ({ direction, remoteAddr }: Connection): boolean =>
       direction === 'inbound' && (this.#announced.length > 0 || !this.#isNear(remoteAddr))
     return [...this.#peers.keys()].some(isProof) || undefined
@@ -179,13 +207,17 @@ export class Reachability {
   #verdictIn(family: IpFamily): boolean | undefined {
     const results = this.#resultsIn(family)
     const verdict = verdictOf(results)
-    // Among the nodes of one machine, a failure may only mean that it is busy. So it counts once PEERS have answered, or no peer is left to ask.
+    // Among the nodes of one machine, a failure may only mean that it is busy. So it counts once
+    // PEERS have answered, or no peer is left to ask.
     const awaitsMoreResults =
       verdict === false && results.length < PEERS && this.#unasked(family).length > 0
     return awaitsMoreResults && this.#eligible.areLocal ? undefined : verdict
   }
 
-  /** Whether this node needs relays in both IP versions, and is useless as one. Until there is a verdict, that is assumed as in rule 3. */
+  /**
+   * Whether this node needs relays in both IP versions, and is useless as one. Until there is a
+   * verdict, that is assumed as in rule 3.
+   */
   get isClosed(): boolean {
     const { isOpen } = this
     if (isOpen !== undefined) return !isOpen
@@ -205,8 +237,8 @@ export class Reachability {
   }
 
   /**
-   * A home that is open in one version needs no relay for a version in which it does not listen: a bridge looks it up and dials it (bridges.ts).
-   * No lookup finds a visiting node.
+   * A home that is open in one version needs no relay for a version in which it does not listen: a
+   * bridge looks it up and dials it (bridges.ts). No lookup finds a visiting node.
    */
   #needingRelays(): readonly IpFamily[] {
     if (this.#announced.length > 0) return []
@@ -220,7 +252,10 @@ export class Reachability {
     })
   }
 
-  /** Whether this node has peers on other machines, and they can dial it neither directly nor through a relay. */
+  /**
+   * Whether this node has peers on other machines, and they can dial it neither directly nor
+   * through a relay.
+   */
   get isLocalOnly(): boolean {
     return this.#eligible.spanMachines && (this.#lacksRelay || this.#hasOnlyLoopback)
   }
@@ -238,7 +273,9 @@ export class Reachability {
     )
   }
 
-  /** Whether this node is not known to have an address that others can dial, and may yet get one. */
+  /**
+   * Whether this node is not known to have an address that others can dial, and may yet get one.
+   */
   get awaitsAddress(): boolean {
     if (this.#relays.ids.length > 0 || this.#announced.length > 0) return false
     if (this.#relays.isSeeking) return true
@@ -250,7 +287,10 @@ export class Reachability {
     return (isTesting || this.#isDialling) && this.#eligible.spanNetworks
   }
 
-  /** The endpoints of peers in other networks, which can report this node's public address: a few in each IP version. */
+  /**
+   * The endpoints of peers in other networks, which can report this node's public address: a few in
+   * each IP version.
+   */
   get observers(): Endpoint[] {
     const dialled = [...this.#peers].filter(
       ([connection, { protocols }]) =>
@@ -297,8 +337,9 @@ export class Reachability {
   }
 
   /**
-   * The addresses at which this node can be dialled. Besides the advertised ones, these are the public ones that await their test. The first
-   * node of a network could otherwise not tell where to join it.
+   * The addresses at which this node can be dialled. Besides the advertised ones, these are the
+   * public ones that await their test. The first node of a network could otherwise not tell where
+   * to join it.
    */
   get addresses(): string[] {
     const mayBeOpen = (family: IpFamily): boolean =>
@@ -317,7 +358,10 @@ export class Reachability {
     return FAMILIES.flatMap((family) => addresses.find((one) => familyOf(one) === family) ?? [])
   }
 
-  /** The addresses to advertise, given those that libp2p would: the private ones, and those that `listen` or `announce` names. */
+  /**
+   * The addresses to advertise, given those that libp2p would: the private ones, and those that
+   * `listen` or `announce` names.
+   */
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
     if (this.#announced.length > 0) return [...addresses]
     const relayed = this.#relays.addresses
@@ -338,7 +382,10 @@ export class Reachability {
     ]
   }
 
-  /** If the address is this machine's own, no router is in the way, so the node's other ports there count too. */
+  /**
+   * If the address is this machine's own, no router is in the way, so the node's other ports there
+   * count too.
+   */
   #provedBy(at: string): string[] {
     const ip = ipOf(at) ?? ''
     return this.#networks.isOwn(ip) ? this.#publicListening.filter((own) => ipOf(own) === ip) : [at]
@@ -448,7 +495,10 @@ export class Reachability {
     if (epoch !== this.#epoch || hasNewVersion) return this.#askPeers()
   }
 
-  /** An expired result counts until its test has been repeated. Otherwise the node would drop its relays and take them again each time. */
+  /**
+   * An expired result counts until its test has been repeated. Otherwise the node would drop its
+   * relays and take them again each time.
+   */
   #dropExpired(): void {
     for (const results of Object.values(this.#results))
       for (const [peer, result] of results) if (!isFresh(result)) results.delete(peer)
@@ -508,8 +558,9 @@ export class Reachability {
   }
 
   /**
-   * The peers that count: those in other networks, or neighbours if there are no others. No router stands between the nodes of one
-   * machine (`areLocal`), so there one success is enough, and one failure may only mean that the machine is busy.
+   * The peers that count: those in other networks, or neighbours if there are no others. No router
+   * stands between the nodes of one machine (`areLocal`), so there one success is enough, and one
+   * failure may only mean that the machine is busy.
    */
   get #eligible(): Eligible {
     if (this.#cachedEligible !== undefined) return this.#cachedEligible
@@ -549,7 +600,8 @@ export class Reachability {
   #toAsk(family: IpFamily): Connection[] {
     const results = this.#resultsIn(family).filter(isFresh)
     const wanted = verdictOf(results) !== false && this.#eligible.areLocal ? 1 : PEERS
-    // A node that others can dial, directly or at a relay, can wait. A thousand laptops would otherwise ask a busy server every few seconds.
+    // A node that others can dial, directly or at a relay, can wait. A thousand laptops would
+    // otherwise ask a busy server every few seconds.
     const hasAddress =
       verdictOf(results) === true && (this.#proved.has(family) || !this.#hasPublicPeer(family))
     const pauseMs = this.#relays.ids.length > 0 || hasAddress ? CLOSED_MS : 0
@@ -615,8 +667,8 @@ export class Reachability {
   }
 
   /**
-   * Where peers are asked to dial this node: at a port of this IP version, or else at any, which then fails.
-   * TCP is preferred, because every node can dial it.
+   * Where peers are asked to dial this node: at a port of this IP version, or else at any, which
+   * then fails. TCP is preferred, because every node can dial it.
    */
   #request(family: IpFamily): DialBackRequest | undefined {
     if (this.#forwarded !== undefined && family === 'IPv4') return this.#forwarded
@@ -648,7 +700,10 @@ function reachable(isOpen: boolean | undefined): Reachable {
   return isOpen ? 'yes' : 'no'
 }
 
-/** Whether a transport has connected the peer, with the help of neither a relay nor hole punching (punch.ts). */
+/**
+ * Whether a transport has connected the peer, with the help of neither a relay nor hole punching
+ * (punch.ts).
+ */
 export function isDirect({ direct, remoteAddr }: Connection): boolean {
   return direct && !/\/udp\/\d+\/p2p\//.test(remoteAddr.toString())
 }

@@ -1,19 +1,22 @@
-// Relays: two nodes that cannot dial each other talk through a third one, with which both are connected.
+// Relays: two nodes that cannot dial each other talk through a third one, with which both are
+// connected.
 //
 //     A ── { to: B } ──► relay ── { from: A } ──► B        then the two streams carry one connection between A and B
 //
-// That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/handshakes.ts). The relay reads nothing.
-// A sends the first message of Noise without waiting for the answer, and the relay passes it on with its own request.
+// That connection is encrypted from A to B, and its two ends run the usual cluster handshake
+// (cluster/handshakes.ts). The relay reads nothing. A sends the first message of Noise without
+// waiting for the answer, and the relay passes it on with its own request.
 //
-// Limits. A node relays only for its clients: the unreachable nodes that have asked it to. A node with both IPv4 and IPv6 also relays to
-// other nodes (bridges.ts). `connections` limits the relayed connections, and one peer or address gets only a share of them (shares.ts).
-// An idle client holds nothing but its own connection, which libp2p/inbound.ts limits in the same way.
+// Limits. A node relays only for its clients: the unreachable nodes that have asked it to. A node
+// with both IPv4 and IPv6 also relays to other nodes (bridges.ts). `connections` limits the relayed
+// connections, and one peer or address gets only a share of them (shares.ts). An idle client holds
+// nothing but its own connection, which libp2p/inbound.ts limits in the same way.
 //
-// If more bytes arrive than `bytesPerSecond`, the relay reads more slowly, so it delays frames and never loses them. Each
-// connection then still gets an equal share of the bandwidth.
+// If more bytes arrive than `bytesPerSecond`, the relay reads more slowly, so it delays frames and
+// never loses them. Each connection then still gets an equal share of the bandwidth.
 //
-// libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
-// throttle all connections to one rate.
+// libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit
+// (`applyDefaultLimit: false`), and cannot throttle all connections to one rate.
 
 import { steadyMs } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
@@ -32,16 +35,24 @@ import { onRoom } from './stream-connection.ts'
 /** With 0 connections the node does not relay. */
 type RelayLimits = Pick<RelayView, 'connections' | 'bytesPerSecond'>
 
-/** How long the relay and both nodes may take until a relayed connection begins, in milliseconds. */
+/**
+ * How long the relay and both nodes may take until a relayed connection begins, in milliseconds.
+ */
 export const RELAY_ANSWER_MS = 5_000
 
-/** The most that a dialler may send before its answer. The proposal of Noise and its first message have 62 bytes. */
+/**
+ * The most that a dialler may send before its answer. The proposal of Noise and its first message
+ * have 62 bytes.
+ */
 const EARLY_BYTES = 1_024
 
 /** The refusal of a relay that carries as many connections as it may. */
 export const RELAY_FULL = 'full'
 
-/** Resolves to a direct connection to a node that is no client, if this node relays to it for the asker. */
+/**
+ * Resolves to a direct connection to a node that is no client, if this node relays to it for the
+ * asker.
+ */
 type Bridge = (to: NodeId, asker: Connection) => Promise<Connection | undefined>
 
 export class Relay {
@@ -103,11 +114,15 @@ export class Relay {
     return undefined
   }
 
-  /** Relays one connection to a client. Resolves when it is over, or to the reason why it does not begin. */
+  /**
+   * Relays one connection to a client. Resolves when it is over, or to the reason why it does not
+   * begin.
+   */
   async #connect(channel: JsonChannel, from: Connection, to: NodeId): Promise<string | undefined> {
     const client = this.#clients.get(to) ?? (await this.#bridge?.(to, from))
     if (client === undefined) return 'that node is no client of this relay'
-    // The client's address is charged too. Otherwise one machine could fill the relay by having honest nodes dial it.
+    // The client's address is charged too. Otherwise one machine could fill the relay by having
+    // honest nodes dial it.
     const release = this.#connections.tryTake([...holdersOf(from), sourceOf(client.remoteAddr)])
     if (release === undefined) return RELAY_FULL
     let onward: Stream | undefined
@@ -157,7 +172,8 @@ export class Relay {
     from.addEventListener('message', ({ data }) =>
       guarded(() => {
         if (to.writeStatus !== 'writable') return
-        // Data is forwarded in pieces. A resumed stream delivers its whole window at once, and the throttle would follow that with seconds of silence.
+        // Data is forwarded in pieces. A resumed stream delivers its whole window at once, and the
+        // throttle would follow that with seconds of silence.
         const rest = new Uint8ArrayList(data)
         while (rest.byteLength > 0 && from.readStatus !== 'paused') {
           const piece = cut(rest, PIECE_BYTES)
@@ -171,7 +187,8 @@ export class Relay {
         if (rest.byteLength > 0) from.unshift(rest)
       })
     )
-    // Unlike `remoteCloseWrite`, `end` comes after the bytes that a paused stream still holds. It also comes for a broken stream, hence the check.
+    // Unlike `remoteCloseWrite`, `end` comes after the bytes that a paused stream still holds. It
+    // also comes for a broken stream, hence the check.
     from.addEventListener('end', () => from.status === 'open' && end())
     return new Promise((resolve) => {
       const closed = (error?: Error): void => {
@@ -192,7 +209,8 @@ export class Relay {
 }
 
 /**
- * Opens a stream to a client for a connection of the peer `from`. Undefined if the client refuses it, or does not answer.
+ * Opens a stream to a client for a connection of the peer `from`. Undefined if the client refuses
+ * it, or does not answer.
  * @param request that peer's channel, whose further bytes are passed on meanwhile
  */
 async function handOver(
@@ -215,7 +233,10 @@ async function handOver(
   }
 }
 
-/** These bytes are not throttled, and so have a limit. Returns a function that stops passing them on. */
+/**
+ * These bytes are not throttled, and so have a limit. Returns a function that stops passing them
+ * on.
+ */
 function passEarlyBytes(from: Stream, to: Stream): () => void {
   let bytes = 0
   const pass = ({ data }: StreamMessageEvent): void => {
@@ -231,7 +252,10 @@ function passEarlyBytes(from: Stream, to: Stream): () => void {
   return () => from.removeEventListener('message', pass)
 }
 
-/** A token bucket of bytes per second. A sender that overdraws it waits until the overdraft is repaid. */
+/**
+ * A token bucket of bytes per second. A sender that overdraws it waits until the overdraft is
+ * repaid.
+ */
 export class BandwidthLimit {
   readonly #bytesPerSecond: number
   readonly #bucket: TokenBucket
@@ -242,8 +266,8 @@ export class BandwidthLimit {
   }
 
   /**
-   * Creates a `spend` function for one of several senders. A sender that stays within its equal share does not wait for the overdraft of
-   * others.
+   * Creates a `spend` function for one of several senders. A sender that stays within its equal
+   * share does not wait for the overdraft of others.
    */
   pacer(): (bytes: number, senders: number, nowMs: number) => number {
     const own = new BandwidthLimit(this.#bytesPerSecond)

@@ -1,5 +1,6 @@
 // The client's side of a relay (relay.ts), as a transport of libp2p. It dials addresses such as
-// /ip4/203.0.113.7/tcp/4001/p2p/RELAY/p2p-circuit/p2p/PEER, and takes the connections that relays hand over.
+// /ip4/203.0.113.7/tcp/4001/p2p/RELAY/p2p-circuit/p2p/PEER, and takes the connections that relays
+// hand over.
 import {
   type Connection,
   type DialOptions,
@@ -39,14 +40,20 @@ export function isViaRelay(address: Multiaddr, relay: PeerId): boolean {
   return address.toString().includes(`/p2p/${relay.toString()}${CIRCUIT}`)
 }
 
-/** The address of a peer behind a relay. @param relay the address of the relay, with its id at the end */
+/**
+ * The address of a peer behind a relay.
+ * @param relay the address of the relay, with its id at the end
+ */
 export function behindRelay(relay: Multiaddr): Multiaddr {
   return relay.encapsulate(CIRCUIT)
 }
 
 const DIRECT = Symbol('direct')
 
-/** The options of a dial for which a relayed connection will not do. Unlike with `force`, a direct one is still reused. */
+/**
+ * The options of a dial for which a relayed connection will not do. Unlike with `force`, a direct
+ * one is still reused.
+ */
 export function directly(signal: AbortSignal): DialOptions & { readonly [DIRECT]: true } {
   return { signal, [DIRECT]: true }
 }
@@ -56,8 +63,10 @@ export function mustBeDirect(options: DialOptions = {}): boolean {
 }
 
 /**
- * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of them is direct, as the private addresses
- * of a peer behind NAT are. A dial that names no relay may know a route that the peer does not advertise, so it gets the relayed connection only if it fails.
+ * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of
+ * them is direct, as the private addresses of a peer behind NAT are. A dial that names no relay may
+ * know a route that the peer does not advertise, so it gets the relayed connection only if it
+ * fails.
  */
 export function reusingRelayed(
   host: Pick<Libp2p, 'getConnections'>,
@@ -78,7 +87,10 @@ export function reusingRelayed(
   }
 }
 
-/** The peer that all addresses of a dial name. Undefined for a transport such as WebRTC, which uses a relay only to set up its own connection. */
+/**
+ * The peer that all addresses of a dial name. Undefined for a transport such as WebRTC, which uses
+ * a relay only to set up its own connection.
+ */
 export function addressee(target: DialTarget): PeerId | undefined {
   const addresses = [target].flat()
   if (!addresses.every(isMultiaddr)) return undefined
@@ -112,7 +124,8 @@ export function relayedTransport(
       addresses.filter((one) => ENDS_AT_PEER.test(`${one}`) && !isViaRelay(one, peerId)),
     dial: (address, options) =>
       dial(connectionManager, address, options, connections).catch((error: unknown) => {
-        // The addresses of libp2p's circuit relays look the same, and the embedding program may have a transport for them.
+        // The addresses of libp2p's circuit relays look the same, and the embedding program may
+        // have a transport for them.
         const other = transportManager
           .getTransports()
           .find((one) => one[Symbol.toStringTag] !== NAME && one.dialFilter([address]).length > 0)
@@ -125,7 +138,10 @@ export function relayedTransport(
   })
 }
 
-/** @param maxOutboundStreams applies only at a node that does not relay, and so has no handler for the protocol */
+/**
+ * @param maxOutboundStreams applies only at a node that does not relay, and so has no handler for
+ *   the protocol
+ */
 async function dial(
   manager: Components['connectionManager'],
   address: Multiaddr,
@@ -170,9 +186,10 @@ async function accept(upgrader: Upgrader, stream: Stream, relay: Connection): Pr
   const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
   const from = await channel.receive(readHandover)
   await channel.send({})
-  // This deliberately differs from the address at which this node would dial the peer. If both dialled at once, libp2p would treat the
-  // two connections as duplicates, and close the first while the peer is using it. The address begins with the relay's IP address, which
-  // is charged for the connection (shares.ts).
+  // This deliberately differs from the address at which this node would dial the peer. If both
+  // dialled at once, libp2p would treat the two connections as duplicates, and close the first
+  // while the peer is using it. The address begins with the relay's IP address, which is charged
+  // for the connection (shares.ts).
   const source = relay.remoteAddr.toString().split('/').slice(0, 3).join('/')
   const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
   const signal = AbortSignal.timeout(RELAY_ANSWER_MS)

@@ -1,8 +1,9 @@
-// A UDX stream that outlasts a gap. UDX gives up after about 13 s without an acknowledgement, and has no setting for that, whereas a
-// program's stream has to survive longer (libp2p/stalls.ts).
+// A UDX stream that outlasts a gap. UDX gives up after about 13 s without an acknowledgement, and
+// has no setting for that, whereas a program's stream has to survive longer (libp2p/stalls.ts).
 //
-// So both ends keep a spare UDX stream, which sends nothing. An end whose stream has timed out changes to the spare one, and the peer follows when
-// that brings data. Each begins it with the number of bytes that it has received so far, and sends again what the other lacks.
+// So both ends keep a spare UDX stream, which sends nothing. An end whose stream has timed out
+// changes to the spare one, and the peer follows when that brings data. Each begins it with the
+// number of bytes that it has received so far, and sends again what the other lacks.
 import { EventEmitter } from 'node:events'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { Endpoint } from './messages.ts'
@@ -38,7 +39,8 @@ export class ResumableStream extends EventEmitter implements ByteStream {
     this.#connect = connect
     this.#current = this.#open(0)
     this.#spare = this.#open(1)
-    // The peer may reset the stream before it has become a connection. An error without a listener would end the process.
+    // The peer may reset the stream before it has become a connection. An error without a listener
+    // would end the process.
     this.on('error', () => {})
   }
 
@@ -92,7 +94,8 @@ export class ResumableStream extends EventEmitter implements ByteStream {
 
   #onClose(failure: NodeJS.ErrnoException | undefined): void {
     const isInGap = failure?.code === 'ETIMEDOUT' && !this.#isDestroyed && !this.#isEnded
-    // The peer has prepared only one spare stream, so a change that has timed out is repeated with the same number.
+    // The peer has prepared only one spare stream, so a change that has timed out is repeated with
+    // the same number.
     if (isInGap && this.#count !== undefined) return this.#begin(this.#open(this.#turn))
     if (isInGap && this.#spare !== undefined) return this.#changeStream()
     this.#spare?.destroy()

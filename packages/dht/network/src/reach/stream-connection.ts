@@ -1,4 +1,5 @@
-// Wraps a relayed stream as a libp2p connection. The encrypted connection's bytes travel through it as they would over TCP.
+// Wraps a relayed stream as a libp2p connection. The encrypted connection's bytes travel through it
+// as they would over TCP.
 import type { AbortOptions, Stream } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -6,8 +7,9 @@ import type { Uint8ArrayList } from 'uint8arraylist'
 import { forwardedError } from '../faults.ts'
 
 /**
- * Calls the listener whenever a stream has sent all that it had buffered. Its `drain` event says only that it will try again, so a writer
- * that followed that event would fill the buffer faster than a slow peer empties it.
+ * Calls the listener whenever a stream has sent all that it had buffered. Its `drain` event says
+ * only that it will try again, so a writer that followed that event would fill the buffer faster
+ * than a slow peer empties it.
  */
 export function onRoom(stream: Stream, listener: () => void): void {
   // The stream tries in a microtask of its own, which is queued first.
@@ -19,7 +21,10 @@ export function onRoom(stream: Stream, listener: () => void): void {
 export class StreamConnection extends AbstractMultiaddrConnection {
   readonly #stream: Stream
 
-  /** @param answered resolves when the relay's answer is read from the stream. Until then, the connection only writes */
+  /**
+   * @param answered resolves when the relay's answer is read from the stream. Until then, the
+   *   connection only writes
+   */
   constructor(
     stream: Stream,
     remoteAddr: Multiaddr,

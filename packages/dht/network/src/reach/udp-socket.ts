@@ -1,7 +1,8 @@
 // A node's UDP socket for hole punching, at a port that the system chooses.
 //
-// A NAT admits packets that answer outgoing ones. So both nodes send probes ("knocks") to each other's public address at the same time, and
-// the first packets that arrive show which route works.
+// A NAT admits packets that answer outgoing ones. So both nodes send probes ("knocks") to each
+// other's public address at the same time, and the first packets that arrive show which route
+// works.
 //
 //     see TOKEN    →   seen TOKEN HOST PORT     what is my address?
 //     knock TOKEN  →   heard TOKEN              does this route work, in both directions?
@@ -21,10 +22,16 @@ export type ByteStream = EventEmitter &
 const PACKET_BYTES = 96
 const ASK_MS = 250
 const KNOCK_MS = 100
-/** One punch knocks at no more addresses than this, because the peer can forge the source of its packets. */
+/**
+ * One punch knocks at no more addresses than this, because the peer can forge the source of its
+ * packets.
+ */
 const MAX_ROUTES = 8
 
-/** The answer to `see`, which arrives at the node's well-known port (datagrams/ports.ts). Undefined for any other packet. */
+/**
+ * The answer to `see`, which arrives at the node's well-known port (datagrams/ports.ts). Undefined
+ * for any other packet.
+ */
 export function answerToSee(packet: Uint8Array, { host, port }: Endpoint): Uint8Array | undefined {
   const [verb, token] = wordsOf(packet)
   return verb === 'see' && isToken(token) ? packetOf(`seen ${token} ${host} ${port}`) : undefined
@@ -57,7 +64,8 @@ export class UdpSocket {
 
   /**
    * @param host default: all addresses, of IPv4 and IPv6
-   * @throws Error if the address is not this machine's, or if there is no build of the library for it
+   * @throws Error if the address is not this machine's, or if there is no build of the library for
+   *   it
    */
   static async open(host?: string): Promise<UdpSocket> {
     const { default: Udx } = await import('udx-native')
@@ -71,7 +79,10 @@ export class UdpSocket {
     return this.#socket.address()?.port ?? 0
   }
 
-  /** The address at which another node sees this socket. Undefined if it gave no valid answer in time. */
+  /**
+   * The address at which another node sees this socket. Undefined if it gave no valid answer in
+   * time.
+   */
   async seenBy(node: Endpoint, token: string, ms: number): Promise<Endpoint | undefined> {
     return this.#repeat(
       `seen ${token}`,
@@ -86,9 +97,11 @@ export class UdpSocket {
   }
 
   /**
-   * Sends to all these addresses until the peer answers at one of them. Undefined if a router blocks all of them.
+   * Sends to all these addresses until the peer answers at one of them. Undefined if a router
+   * blocks all of them.
    *
-   * Each node has a token of its own, so that this node does not answer its own probes. It may have the same private address as the peer.
+   * Each node has a token of its own, so that this node does not answer its own probes. It may have
+   * the same private address as the peer.
    */
   async probe(
     addresses: readonly Endpoint[],
@@ -117,7 +130,8 @@ export class UdpSocket {
     const stream = this.#createStream(id)
     this.#streams.add(stream)
     stream.on('close', () => this.#streams.delete(stream))
-    // The peer may reset the stream before it has become a connection. An error without a listener would end the process.
+    // The peer may reset the stream before it has become a connection. An error without a listener
+    // would end the process.
     stream.on('error', () => {})
     stream.connect(this.#socket, remoteId, port, host)
     return stream
@@ -136,11 +150,15 @@ export class UdpSocket {
     try {
       this.#socket.trySend(packet, port, host)
     } catch {
-      // The library throws for a host name, and for an address that the socket cannot reach. That is a lost packet like any other.
+      // The library throws for a host name, and for an address that the socket cannot reach. That
+      // is a lost packet like any other.
     }
   }
 
-  /** Calls `send` every `everyMs` until a packet arrives that begins with `answer`. Resolves to what `read` makes of it, or to undefined after `ms`. */
+  /**
+   * Calls `send` every `everyMs` until a packet arrives that begins with `answer`. Resolves to what
+   * `read` makes of it, or to undefined after `ms`.
+   */
   #repeat<T>(
     answer: string,
     ms: number,

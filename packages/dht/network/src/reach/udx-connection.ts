@@ -15,7 +15,10 @@ const COPY_BELOW = 8_192
 const SIGN_OF_LIFE_MS = 20
 
 export class UdxConnection extends AbstractMultiaddrConnection {
-  /** How many more bytes the reader needs before it can use any. An event for each packet costs more than its decryption. */
+  /**
+   * How many more bytes the reader needs before it can use any. An event for each packet costs more
+   * than its decryption.
+   */
   missingBytes = (): number => 0
   readonly #stream: ByteStream
   #held: Uint8Array[] = []

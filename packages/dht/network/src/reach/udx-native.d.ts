@@ -8,7 +8,10 @@ declare module 'udx-native' {
     connect(socket: UdxSocket, remoteId: number, port: number, host: string): void
     setKeepalive(ms: number): void
     write(bytes: Uint8Array): boolean
-    /** Resolves to true when the peer has acknowledged all that was written, and to false if the stream ends before that. */
+    /**
+     * Resolves to true when the peer has acknowledged all that was written, and to false if the
+     * stream ends before that.
+     */
     flush(): Promise<boolean>
     end(): void
     destroy(): void

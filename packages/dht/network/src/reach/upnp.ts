@@ -1,14 +1,17 @@
 // Asks the router to forward a port to this machine (UPnP), if the operator has enabled that.
 //
-//   1. A multicast packet on the local network asks for routers, which answer with the address of their description (SSDP).
+//   1. A multicast packet on the local network asks for routers, which answer with the address of
+//      their description (SSDP).
 //   2. The description names the service that forwards ports, and its address.
-//   3. That service is asked to forward the port (SOAP). Where the port belongs to another machine, the next ones are tried.
+//   3. That service is asked to forward the port (SOAP). Where the port belongs to another machine,
+//      the next ones are tried.
 //
-// A mapping is leased for an hour, and renewed after half of that. Each mapping is recorded before it is requested, so that none is left
-// behind. It is removed when the node stops, when only one of TCP and UDP was granted, or when the node has got another port.
+// A mapping is leased for an hour, and renewed after half of that. Each mapping is recorded before
+// it is requested, so that none is left behind. It is removed when the node stops, when only one of
+// TCP and UDP was granted, or when the node has got another port.
 //
-// libp2p's UPnP module is not used. It finds only routers that implement version 2 of the standard, and forwards only the ports of libp2p's
-// listeners, not the UDP port for hole punching.
+// libp2p's UPnP module is not used. It finds only routers that implement version 2 of the standard,
+// and forwards only the ports of libp2p's listeners, not the UDP port for hole punching.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -25,10 +28,15 @@ const LEASE_S = 3_600
 const PROTOCOLS = ['TCP', 'UDP']
 /** This many ports are tried, if other machines have the first ones. */
 const PORTS = 10
-/** Any machine of the local network can answer. This many descriptions are fetched, and this much of an answer is read. */
+/**
+ * Any machine of the local network can answer. This many descriptions are fetched, and this much of
+ * an answer is read.
+ */
 const LOCATIONS = 8
 const ANSWER_BYTES = 256 * 1024
-/** UPnP error codes: another machine has the port, and the router supports only permanent leases. */
+/**
+ * UPnP error codes: another machine has the port, and the router supports only permanent leases.
+ */
 const TAKEN = '718'
 const PERMANENT = '725'
 
@@ -44,7 +52,10 @@ interface Mapping {
   readonly protocol: string
   /** The address of this machine that the port leads to. */
   readonly client: string
-  /** Whether the router granted it when it was last asked. If not, the port may be another machine's. */
+  /**
+   * Whether the router granted it when it was last asked. If not, the port may be another
+   * machine's.
+   */
   isConfirmed: boolean
 }
 
@@ -154,7 +165,10 @@ export class Upnp {
     }
   }
 
-  /** If the router does not answer, the mapping stays on the list, and removal is retried at shutdown. */
+  /**
+   * If the router does not answer, the mapping stays on the list, and removal is retried at
+   * shutdown.
+   */
   async #remove(isUnwanted: (mapping: Mapping) => boolean): Promise<void> {
     const remove = async ([name, mapping]: [string, Mapping]): Promise<void> => {
       if (mapping.isConfirmed || !(await isForeign(mapping)))
@@ -171,7 +185,10 @@ function keyOf({ port, protocol }: Mapping): Record<string, string | number> {
   return { NewRemoteHost: '', NewExternalPort: port, NewProtocol: protocol }
 }
 
-/** Whether the router says that the port leads to another machine. Many routers would let this node remove that mapping. */
+/**
+ * Whether the router says that the port leads to another machine. Many routers would let this node
+ * remove that mapping.
+ */
 async function isForeign(mapping: Mapping): Promise<boolean> {
   const answer = await call(mapping.forwarder, 'GetSpecificPortMappingEntry', keyOf(mapping)).catch(
     () => undefined
@@ -191,7 +208,8 @@ async function findForwarder(search: Endpoint, signal: AbortSignal): Promise<For
     socket.on('error', reject)
     socket.on('message', (bytes, { address }) => {
       const location = URL.parse(/^location: *(\S+)/im.exec(bytes.toString('latin1'))?.[1] ?? '')
-      // Accept only a URL on the responder's own address, so that it cannot direct this node elsewhere.
+      // Accept only a URL on the responder's own address, so that it cannot direct this node
+      // elsewhere.
       if (location?.protocol !== 'http:' || location.hostname !== address) return
       if (tried.has(location.href) || tried.size >= LOCATIONS) return
       tried.add(location.href)

@@ -1,12 +1,14 @@
-// The rate limit on an object's or owning node's use of CPU or traffic (spending.ts). A budget is a token bucket that refills at a constant rate
-// and may be spent in one burst. Emptying it ("running dry") repeatedly earns a penalty.
+// The rate limit on an object's or owning node's use of CPU or traffic (spending.ts). A budget is a
+// token bucket that refills at a constant rate and may be spent in one burst. Emptying it ("running
+// dry") repeatedly earns a penalty.
 //
 //   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──refills──► usable again
 //                                 └── dry again within PENALTY_DECAY_MS: it refills half as fast, down to a 16th; at most one such step a minute
 //                                      └── PENALTY_DECAY_MS without running dry: twice as fast again, and so on
 //
-// The cost of an event is known only when the event is over. So the last event may overdraw the bucket, and the next one waits until the
-// overdraft is paid off. In any time t, at most the bucket's size and its gain in t are spent, plus that last event.
+// The cost of an event is known only when the event is over. So the last event may overdraw the
+// bucket, and the next one waits until the overdraft is paid off. In any time t, at most the
+// bucket's size and its gain in t are spent, plus that last event.
 import { type Millis, type Rate, TokenBucket } from '@halley/model'
 
 /** A bucket and its penalty, as they are stored. A time of 0 means never. */
@@ -21,7 +23,10 @@ export interface BudgetState {
   readonly steppedAt: Millis
 }
 
-/** The state with its times shifted by `ms`. Budgets use the monotonic clock, and stored states the wall clock. */
+/**
+ * The state with its times shifted by `ms`. Budgets use the monotonic clock, and stored states the
+ * wall clock.
+ */
 export function shiftTimes(state: BudgetState, ms: Millis): BudgetState {
   const { at, easeAt, steppedAt } = state
   return {
@@ -38,7 +43,10 @@ export const PENALTY_DECAY_MS = 600_000
 /** The refill rate is divided by at most this number. */
 export const MAX_PENALTY = 16
 
-/** Shortest time between two increases of the penalty. Under constant load, a bucket runs dry again as soon as it gains anything. */
+/**
+ * Shortest time between two increases of the penalty. Under constant load, a bucket runs dry again
+ * as soon as it gains anything.
+ */
 const PENALTY_STEP_MS = 60_000
 
 export class Budget {
@@ -77,7 +85,10 @@ export class Budget {
     }
   }
 
-  /** Spends the amount, even if that overdraws the bucket. Returns true if the bucket has just run dry. */
+  /**
+   * Spends the amount, even if that overdraws the bucket. Returns true if the bucket has just run
+   * dry.
+   */
   spend(amount: number, now: Millis): boolean {
     this.#refill(now)
     const before = this.#left
@@ -105,7 +116,10 @@ export class Budget {
     return this.#penalty
   }
 
-  /** Whether the budget is empty, overdrawn or under a penalty. Evicting such a budget would forgive a debt. */
+  /**
+   * Whether the budget is empty, overdrawn or under a penalty. Evicting such a budget would forgive
+   * a debt.
+   */
   hasDebt(now: Millis): boolean {
     this.#refill(now)
     return this.#left <= 0 || this.#penalty > 1
@@ -123,7 +137,8 @@ export class Budget {
     if (isRepeated) this.#penalty = Math.min(MAX_PENALTY, 2 * this.#penalty)
   }
 
-  // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last longer.
+  // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last
+  // longer.
   #refill(now: Millis): void {
     const setBackMs = Math.max(0, this.#bucket.at - now)
     this.#easeAt -= setBackMs

@@ -1,6 +1,7 @@
-// Persists debts across restarts. A debt is a CPU or traffic budget (budget.ts) that is overdrawn or under a penalty. It is stored shortly
-// after it changes, and read at the next start. Otherwise whoever can make a node restart would get a full budget. Other budgets are not
-// stored; they are full after a restart.
+// Persists debts across restarts. A debt is a CPU or traffic budget (budget.ts) that is overdrawn
+// or under a penalty. It is stored shortly after it changes, and read at the next start. Otherwise
+// whoever can make a node restart would get a full budget. Other budgets are not stored; they are
+// full after a restart.
 //
 //   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk ──the next start──► `owed` ──► ledgers
 import type { Deadline, Millis } from '@halley/model'

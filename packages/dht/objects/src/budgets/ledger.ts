@@ -1,8 +1,10 @@
-// A ledger holds one rate-limit budget (budget.ts) for each of many names, which are objects or owners, in bounded memory.
+// A ledger holds one rate-limit budget (budget.ts) for each of many names, which are objects or
+// owners, in bounded memory.
 //
-// An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget that is overdrawn or under a penalty.
-// Names with a debt are kept in a separate LRU map, so nobody can evict them by using many other names. Changed debts are recorded so that
-// they can be stored (debts.ts).
+// An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget
+// that is overdrawn or under a penalty. Names with a debt are kept in a separate LRU map, so nobody
+// can evict them by using many other names. Changed debts are recorded so that they can be stored
+// (debts.ts).
 import { type BudgetSummary, LruMap, type Millis, type Rate } from '@halley/model'
 import { Budget, type BudgetState } from './budget.ts'
 
@@ -16,7 +18,10 @@ interface Account {
   touchedAt: Millis
 }
 
-/** A busy account is moved to the front of the LRU order at most once in this time, because that costs as much as the rest of a charge. */
+/**
+ * A busy account is moved to the front of the LRU order at most once in this time, because that
+ * costs as much as the rest of a charge.
+ */
 const TOUCHED_MS = 1_000
 
 export class Ledger {
@@ -111,8 +116,9 @@ function accountOf(budget: Budget): Account {
 }
 
 /**
- * A sliding-window sum over about the last 60 seconds: all of the current minute, and the part of the minute before that lies within the 60
- * seconds. Example: 15 s into a minute, 45/60 of the sum of the minute before count.
+ * A sliding-window sum over about the last 60 seconds: all of the current minute, and the part of
+ * the minute before that lies within the 60 seconds. Example: 15 s into a minute, 45/60 of the sum
+ * of the minute before count.
  */
 export class SlidingSum {
   #minute = Number.NEGATIVE_INFINITY

@@ -1,11 +1,16 @@
-// Rate limits on the network operations that handlers start: a token bucket for each object, and one for each owner.
+// Rate limits on the network operations that handlers start: a token bucket for each object, and
+// one for each owner.
 //
-// Unlike a budget of CPU (budget.ts), a bucket of operations is never overdrawn, because the cost of a call is known before it is made. So
-// there are no debts to store, and a restart fills all buckets. The node that runs the object keeps its bucket: if another node becomes the
-// coordinator, the object begins there with a full one.
+// Unlike a budget of CPU (budget.ts), a bucket of operations is never overdrawn, because the cost
+// of a call is known before it is made. So there are no debts to store, and a restart fills all
+// buckets. The node that runs the object keeps its bucket: if another node becomes the coordinator,
+// the object begins there with a full one.
 import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/model'
 
-/** Buckets that are kept. The least recently used one is evicted, and is full when it is needed again. */
+/**
+ * Buckets that are kept. The least recently used one is evicted, and is full when it is needed
+ * again.
+ */
 const BUCKETS = 10_000
 
 export class OperationBudget {

@@ -1,12 +1,14 @@
-// The price of an invocation (one run of a handler), in microseconds of CPU and in bytes. spending.ts charges it to the budgets.
+// The price of an invocation (one run of a handler), in microseconds of CPU and in bytes.
+// spending.ts charges it to the budgets.
 //
-// The price is computed from the sandbox's counts of instructions and native steps, not from a clock, so every node charges the same for
-// the same invocation. Only the node's CPU share is charged the measured time, if that is higher.
+// The price is computed from the sandbox's counts of instructions and native steps, not from a
+// clock, so every node charges the same for the same invocation. Only the node's CPU share is
+// charged the measured time, if that is higher.
 //
-// The prices are rounded from `usage.microseconds` (best of 25 runs). Loops, arithmetic, properties and calls
-// took 4 to 7 ns per instruction, and regular expressions 1.3 ns per step. So computation is charged about
-// twice its real cost, and backtracking three times. Splitting a text until the memory is full is charged two
-// thirds.
+// The prices are rounded from `usage.microseconds` (best of 25 runs). Loops, arithmetic, properties
+// and calls took 4 to 7 ns per instruction, and regular expressions 1.3 ns per step. So computation
+// is charged about twice its real cost, and backtracking three times. Splitting a text until the
+// memory is full is charged two thirds.
 import { type EncodedValue, NO_USAGE, type RowUsage } from '@halley/model'
 import type { Call } from '../calls.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
@@ -14,7 +16,10 @@ import type { Invocation, Outcome } from '../invocation.ts'
 export interface Price {
   /** Microseconds of CPU. */
   readonly micros: number
-  /** Microseconds for the node's share: as charged, or as measured if that is more. An answer from the cache costs only the lookup. */
+  /**
+   * Microseconds for the node's share: as charged, or as measured if that is more. An answer from
+   * the cache costs only the lookup.
+   */
   readonly shareMicros: number
   /** Bytes of replies, to this event and to earlier ones, and of messages and webhooks. */
   readonly bytes: number
@@ -34,12 +39,16 @@ const STEP_MICROS = 0.004
 const BYTE_MICROS = 0.02
 
 /**
- * The price per step of decoding a large input, including the host's work on the same values. It is charged in place of the bytes if it is
- * more: 100 KiB of empty objects take twenty times as long as 100 KiB of records.
+ * The price per step of decoding a large input, including the host's work on the same values. It is
+ * charged in place of the bytes if it is more: 100 KiB of empty objects take twenty times as long
+ * as 100 KiB of records.
  */
 const INPUT_STEP_MICROS = 0.01
 
-/** The price of a read of rows, which a worker waits for, and of each row that is read or written. Their bytes are priced as any others. */
+/**
+ * The price of a read of rows, which a worker waits for, and of each row that is read or written.
+ * Their bytes are priced as any others.
+ */
 const READ_MICROS = 20
 const ROW_MICROS = 2
 
@@ -47,12 +56,16 @@ const ROW_MICROS = 2
 const SOURCE_BYTE_MICROS = 0.3
 
 /**
- * The cost of a tick besides its handler: a quorum read and a durable write (docs/build/timers.md). Clients pay for those with a request, which a
- * node may refuse. Ticks have no client, so without this price a few hundred objects with many timers would keep all nodes busy.
+ * The cost of a tick besides its handler: a quorum read and a durable write (docs/build/timers.md).
+ * Clients pay for those with a request, which a node may refuse. Ticks have no client, so without
+ * this price a few hundred objects with many timers would keep all nodes busy.
  */
 const TICK_MICROS = 500
 
-/** An invocation whose worker had to be replaced is charged the maximum that an invocation may use (docs/internals/sandbox.md). */
+/**
+ * An invocation whose worker had to be replaced is charged the maximum that an invocation may use
+ * (docs/internals/sandbox.md).
+ */
 const MAX_MICROS = 40_000
 
 /**

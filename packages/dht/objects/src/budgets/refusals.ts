@@ -1,8 +1,9 @@
-// Cache of refusals: a request that was refused because its object's CPU or traffic budget is used up (spending.ts) is refused again for a
-// second without reading the object.
+// Cache of refusals: a request that was refused because its object's CPU or traffic budget is used
+// up (spending.ts) is refused again for a second without reading the object.
 //
-// Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The cache lasts for one second only, because
-// another coordinator may have changed the object meanwhile. A change at this node clears it at once.
+// Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The
+// cache lasts for one second only, because another coordinator may have changed the object
+// meanwhile. A change at this node clears it at once.
 import {
   claimOf,
   type Failure,
@@ -56,7 +57,10 @@ export class Refusals {
     return this.#recent.size === 0
   }
 
-  /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because they may repair the object. */
+  /**
+   * The cached failure, if there is one for the event. The owner's writes bypass the cache, because
+   * they may repair the object.
+   */
   cached(event: Event, now: Millis): Failure | undefined {
     const { request } = event
     if (request.op === 'get' && request.source) return undefined
@@ -77,7 +81,10 @@ function isOwnerWrite(event: Event, { owner, holder }: Refusal): boolean {
   )
 }
 
-/** Refusals are cached for each kind of event. `call` is a method known to write. Any other method is paid for as a get (writing-methods.ts). */
+/**
+ * Refusals are cached for each kind of event. `call` is a method known to write. Any other method
+ * is paid for as a get (writing-methods.ts).
+ */
 function kindOf({ request, isWritingCall }: Event): string {
   return isWritingCall ? 'call' : request.op === 'call' ? 'get' : request.op
 }

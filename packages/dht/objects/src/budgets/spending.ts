@@ -1,11 +1,14 @@
-// Budgets of handlers: CPU and bytes for each object and for each owning node (through which the code was put), and CPU for the whole
-// node. In this folder, `owner` is always such a node, as in the settings `--owner-*`, and never the user who owns a key or a class.
+// Budgets of handlers: CPU and bytes for each object and for each owning node (through which the
+// code was put), and CPU for the whole node. In this folder, `owner` is always such a node, as in
+// the settings `--owner-*`, and never the user who owns a key or a class.
 //
-// The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
-// The node's own budget is called its share: the part of a core that all handlers together may take.
+// The budgets are checked before an event's first handler, and charged after each handler. Each
+// node counts only what it has run itself. The node's own budget is called its share: the part of a
+// core that all handlers together may take.
 //
-// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot use up what writers need. Code that an operator has
-// deployed ("trusted", see trust.ts) has no budgets, and only its background events count against the share.
+// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot
+// use up what writers need. Code that an operator has deployed ("trusted", see trust.ts) has no
+// budgets, and only its background events count against the share.
 //
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
@@ -38,7 +41,9 @@ export interface Trigger {
   readonly isGet: boolean
   /** An operator has deployed the code. */
   readonly isTrusted: boolean
-  /** The owner puts or deletes the object. Such a write may exceed a budget (see `#reserveWaitMs`). */
+  /**
+   * The owner puts or deletes the object. Such a write may exceed a budget (see `#reserveWaitMs`).
+   */
   readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
   readonly isBackground: boolean
@@ -122,8 +127,9 @@ export class Spending {
   }
 
   /**
-   * A failure if the node's CPU share cannot cover another event. The expected cost of running handlers counts as used; otherwise events
-   * that arrive together would overdraw the share together. Events without a client use only half of the bucket, so that clients are served
+   * A failure if the node's CPU share cannot cover another event. The expected cost of running
+   * handlers counts as used; otherwise events that arrive together would overdraw the share
+   * together. Events without a client use only half of the bucket, so that clients are served
    * however many timers are due. Gets leave a tenth to writes.
    */
   shareRefusal(
@@ -143,8 +149,10 @@ export class Spending {
   }
 
   /**
-   * Milliseconds until the owner may use its reserve for repairs; 0: now. While a budget is used up, an object's owner may still put or delete it, once in a
-   * few seconds. So an author can always repair or remove a runaway object. The object's own handlers still decide about the put or delete.
+   * Milliseconds until the owner may use its reserve for repairs; 0: now. While a budget is used
+   * up, an object's owner may still put or delete it, once in a few seconds. So an author can
+   * always repair or remove a runaway object. The object's own handlers still decide about the put
+   * or delete.
    */
   #reserveWaitMs(owner: NodeId, now: Millis): Millis {
     const usedAt = this.#reserveUsedAt.get(owner)
@@ -189,7 +197,10 @@ export class Spending {
     this.#running.delete(turn)
   }
 
-  /** Charges the node's share, which is due at once, whoever pays in the end. Measured time differs from node to node, so only the share is charged by it. */
+  /**
+   * Charges the node's share, which is due at once, whoever pays in the end. Measured time differs
+   * from node to node, so only the share is charged by it.
+   */
   chargeShare(trigger: Trigger, price: Price, now: Millis): void {
     if (price.micros === 0 || !usesShare(trigger)) return
     const shareMicros = trigger.isTrusted
@@ -230,7 +241,10 @@ export class Spending {
     this.debts.charged(now)
   }
 
-  /** What the object and its owner have spent at this node: of each pair of budgets, the one that is nearer to its limit. */
+  /**
+   * What the object and its owner have spent at this node: of each pair of budgets, the one that is
+   * nearer to its limit.
+   */
   of(
     { key, owner }: Spender,
     now: Millis
@@ -244,7 +258,8 @@ export class Spending {
       const roundedUp = Math.ceil(Math.round(spent) / unit) * unit
       return { spent: roundedUp, allowed: Math.round(allowed), penalty, waitMs }
     }
-    // CPU is rounded up to whole milliseconds, as exact numbers would be a side channel (see `reportedUsage` in ../turn.ts).
+    // CPU is rounded up to whole milliseconds, as exact numbers would be a side channel (see
+    // `reportedUsage` in ../turn.ts).
     return {
       cpuMicros: tighter(this.#cpu, key, MICROS_PER_MS),
       bytes: tighter(this.#bytes, key, 1),
@@ -270,8 +285,9 @@ export class Spending {
 export const BUDGET_EXCEEDED = 'BUDGET_EXCEEDED'
 
 /**
- * The most that one run of trusted code is charged to the share. Otherwise one timer with an endless loop would postpone the timers of all objects. The rest
- * of a long run occupies one of the sandbox's workers for long calls, which have their own bounds.
+ * The most that one run of trusted code is charged to the share. Otherwise one timer with an
+ * endless loop would postpone the timers of all objects. The rest of a long run occupies one of the
+ * sandbox's workers for long calls, which have their own bounds.
  */
 const SHORT_RUN_MICROS = 10_000
 
@@ -280,14 +296,23 @@ const MICROS_PER_MS = 1_000
 /** Owners whose last use of the reserve is remembered. */
 const OWNERS = 10_000
 
-/** The bucket holds one second's allowance and gains nine more in ten seconds, so no ten-second window exceeds its allowance. */
+/**
+ * The bucket holds one second's allowance and gains nine more in ten seconds, so no ten-second
+ * window exceeds its allowance.
+ */
 const NODE_WINDOW_MS = 10_000
 const NODE_BURST_MS = 1_000
 
-/** The expected cost shrinks by this factor with each cheaper invocation: to a tenth after about 230. */
+/**
+ * The expected cost shrinks by this factor with each cheaper invocation: to a tenth after
+ * about 230.
+ */
 const EXPECTED_DECAY = 0.99
 
-/** The expected cost also shrinks with time. Otherwise one slow run, such as a node's first, would make a quiet node refuse the next burst. */
+/**
+ * The expected cost also shrinks with time. Otherwise one slow run, such as a node's first, would
+ * make a quiet node refuse the next burst.
+ */
 const EXPECTED_HALF_LIFE_MS = 250
 
 /** Marks the accounts for other events than gets. No key or node id begins with it. */
@@ -298,8 +323,8 @@ function accountsOf(spender: Spender, { isGet }: Pick<Trigger, 'isGet'>): Spende
 }
 
 /**
- * Whether the run counts against the share. Clients' requests to trusted code do not: admission control and the sandbox's fair queue bound them. Nothing else
- * would bound its timers.
+ * Whether the run counts against the share. Clients' requests to trusted code do not: admission
+ * control and the sandbox's fair queue bound them. Nothing else would bound its timers.
  */
 function usesShare({ isTrusted, isBackground }: Trigger): boolean {
   return !isTrusted || isBackground

@@ -1,5 +1,6 @@
-// Decides which code is trusted as an operator's. Such code has the higher limits of deployed code, and no budgets. In a private cluster, every class and
-// every deployed object is trusted, because deploying needs the scope `operate`. Code that came with a put is never trusted.
+// Decides which code is trusted as an operator's. Such code has the higher limits of deployed code,
+// and no budgets. In a private cluster, every class and every deployed object is trusted, because
+// deploying needs the scope `operate`. Code that came with a put is never trusted.
 import { type Code, HANDLERS, parseStub, type Replaced, type Sibling } from '@halley/model'
 import { deploys, type TurnRequest } from '../turn-request.ts'
 
@@ -12,8 +13,8 @@ interface Origin {
 }
 
 /**
- * The mark `isDeployed` for the request's code, if it is trusted. Exports have the mark as a handler name, so
- * code with a full list gets none.
+ * The mark `isDeployed` for the request's code, if it is trusted. Exports have the mark as a
+ * handler name, so code with a full list gets none.
  */
 export function trustOf(
   { request, options }: Origin,
@@ -24,7 +25,10 @@ export function trustOf(
     : {}
 }
 
-/** Whether the code has the limits of deployed code. That includes the code that a deploy brings, which is not stored yet. */
+/**
+ * Whether the code has the limits of deployed code. That includes the code that a deploy brings,
+ * which is not stored yet.
+ */
 export function hasDeployedLimits(facts: Origin, source: string): boolean {
   const { request, options } = facts
   const isArriving = request.op === 'put' && deploys(request) && request.code === source

@@ -1,7 +1,9 @@
-// Tells the coordinator which calls come from visitors (clients with a page's shared token), so that they are charged for storage.
+// Tells the coordinator which calls come from visitors (clients with a page's shared token), so
+// that they are charged for storage.
 //
-// A visitor's call has the mode `call-existing`. If it would create the instance, it fails, and is sent again as an ordinary call. So this file remembers
-// recent visitors, to recognize the second call too.
+// A visitor's call has the mode `call-existing`. If it would create the instance, it fails, and is
+// sent again as an ordinary call. So this file remembers recent visitors, to recognize the second
+// call too.
 import { type Caller, LruMap, sourceOf, type Visitor } from '@halley/model'
 import type { TurnRequest } from '../turn-request.ts'
 

@@ -1,5 +1,6 @@
-// Remembers which methods of classes change their instances. Calls of these methods are paid from the budgets of writes, and other calls
-// from those of gets. Otherwise readers could use up what writers need.
+// Remembers which methods of classes change their instances. Calls of these methods are paid from
+// the budgets of writes, and other calls from those of gets. Otherwise readers could use up what
+// writers need.
 import { decodeBoxed, LruMap, PAYLOAD_BYTES, unlessInvalid } from '@halley/model'
 import type { TurnRequest } from '../turn-request.ts'
 

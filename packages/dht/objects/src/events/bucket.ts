@@ -1,10 +1,13 @@
-// Decides a put at a bucket of a topic (interfaces/library/src/topics). A bucket belongs to nobody, and holds only entries that their peers
-// renew. So it departs from the rules for other objects:
+// Decides a put at a bucket of a topic (interfaces/library/src/topics). A bucket belongs to nobody,
+// and holds only entries that their peers renew. So it departs from the rules for other objects:
 //
-//   - A put that has the bucket's code and pins it creates the bucket if necessary, and then passes its value to onUpdate.
-//   - The last writer is the owning node, so a node that has used up its storage keeps only itself out.
+//   - A put that has the bucket's code and pins it creates the bucket if necessary, and then passes
+//     its value to onUpdate.
+//   - The last writer is the owning node, so a node that has used up its storage keeps only itself
+//     out.
 //   - Each caller has budgets of its own (`spenderOf` in ../turn.ts).
-//   - A write needs no permission, because entries are idempotent and carry their order (../next-step.ts).
+//   - A write needs no permission, because entries are idempotent and carry their order
+//     (../next-step.ts).
 //   - No request waits for homes that are down (`scopeOf` in ../turn.ts).
 import type { Code, Content, Edit, PutRequest } from '@halley/model'
 import { type EventFacts, invoke, refused, type Step } from '../step.ts'

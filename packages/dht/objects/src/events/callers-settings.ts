@@ -1,5 +1,6 @@
-// Two properties of a state are settings for Halley: `replication` (own-replication.ts), and `source: 'public'` (get.ts). A handler such as
-// `Object.assign(this, incoming)` would let any caller choose them, and so end the object's life or read its code. So a setting is taken from a
+// Two properties of a state are settings for Halley: `replication` (own-replication.ts), and
+// `source: 'public'` (get.ts). A handler such as `Object.assign(this, incoming)` would let any
+// caller choose them, and so end the object's life or read its code. So a setting is taken from a
 // caller's data only if the code assigns it by name.
 import {
   decodeBoxed,
@@ -17,7 +18,10 @@ const SETTINGS = ['replication', 'source'].map((name) => ({
   assignment: new RegExp(String.raw`\.${name}\s*(?:\?\?|\|\||&&)?=(?!=)`)
 }))
 
-/** A failure if the event has copied a setting from the caller's data into the state of a single object. */
+/**
+ * A failure if the event has copied a setting from the caller's data into the state of a single
+ * object.
+ */
 export function refusedSetting(
   { edits }: CommitStep,
   { request, live }: EventFacts

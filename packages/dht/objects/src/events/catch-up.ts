@@ -3,8 +3,10 @@
 //   [upgrade] for each version with replaced code ──► the event ──► its edits, and those that the other versions need
 //
 // - It is an ordinary upgrade, with the deploy's caller.
-// - A version whose upgrade fails is kept with the reason. It is a conflict (conflict.ts), until a later deploy upgrades it, or a deletion takes it along.
-// - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or goes.
+// - A version whose upgrade fails is kept with the reason. It is a conflict (conflict.ts), until a
+//   later deploy upgrades it, or a deletion takes it along.
+// - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is
+//   stored with them before that sibling ticks or goes.
 import {
   type Code,
   type Content,
@@ -68,7 +70,10 @@ export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Ste
   return step.do === 'commit' ? withOtherVersions(caughtUp, step, failures) : step
 }
 
-/** The client of the present request must not appear as the caller, because an onUpgrade may grant its caller rights. */
+/**
+ * The client of the present request must not appear as the caller, because an onUpgrade may grant
+ * its caller rights.
+ */
 function upgradeAsDeployer(
   facts: EventFacts,
   { version, successor }: Replaced,
@@ -105,7 +110,10 @@ function upgradedVersion(
   return failure === undefined ? { version: upgraded } : { failure }
 }
 
-/** The facts with the upgraded versions among the live ones: after the outranked rivals, and before those that had the code already. */
+/**
+ * The facts with the upgraded versions among the live ones: after the outranked rivals, and before
+ * those that had the code already.
+ */
 function withUpgraded(facts: EventFacts, upgraded: EventFacts['made']): EventFacts {
   const { outranked, passedOver, replaced = [] } = facts.rivalry as Rivalry
   const dots = [...upgraded.values()].flat()
@@ -122,7 +130,10 @@ function withUpgraded(facts: EventFacts, upgraded: EventFacts['made']): EventFac
   )
 }
 
-/** The edit that notes why a version was not upgraded. Its basis has no siblings, so that its code still counts as replaced. */
+/**
+ * The edit that notes why a version was not upgraded. Its basis has no siblings, so that its code
+ * still counts as replaced.
+ */
 function failureEdit({ version, successor }: Replaced, { code, message }: Failure): Edit {
   const { dot, ...content } = version
   const failure = {
@@ -138,7 +149,10 @@ function failureEdit({ version, successor }: Replaced, { code, message }: Failur
   }
 }
 
-/** The step, with the edits for the versions that its event has left alone. They come first, so that the event's own version stays the last. */
+/**
+ * The step, with the edits for the versions that its event has left alone. They come first, so that
+ * the event's own version stays the last.
+ */
 function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readonly Edit[]): Step {
   const { request } = facts
   const superseded = step.edits.flatMap(({ supersedes }) => supersedes)
@@ -166,7 +180,10 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   }
 }
 
-/** The versions that could not be upgraded, if the event deletes or replaces the last one that has their new code. They go with their object. */
+/**
+ * The versions that could not be upgraded, if the event deletes or replaces the last one that has
+ * their new code. They go with their object.
+ */
 function orphansOf({ rivalry }: EventFacts, remaining: readonly Content[]): Dot[] {
   return (rivalry?.replaced ?? [])
     .filter(({ successor }) => !remaining.some(({ code }) => code?.hash === successor.code?.hash))

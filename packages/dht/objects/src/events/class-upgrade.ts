@@ -2,8 +2,9 @@
 //
 //   [trial of the former code] ──► [trial of the new code] ──► [upgrade]
 //
-// A trial runs the constructor, to learn the fields and their initial values. Its rows, timers and sends are dropped, because they happened
-// when the instance was created. dht/objects/src/events/upgrade-plan.ts decides from both trials which fields are new.
+// A trial runs the constructor, to learn the fields and their initial values. Its rows, timers and
+// sends are dropped, because they happened when the instance was created.
+// dht/objects/src/events/upgrade-plan.ts decides from both trials which fields are new.
 import {
   type Code,
   classNameOf,
@@ -48,7 +49,10 @@ export function classUpgrade(
   return 'outcome' in step ? step : { next: invoke(facts, step.code, 'upgrade', step.parts) }
 }
 
-/** The run that follows those with these outcomes, or the result. A dry run of a deploy takes the same steps, outside of any event. */
+/**
+ * The run that follows those with these outcomes, or the result. A dry run of a deploy takes the
+ * same steps, outside of any event.
+ */
 export function nextUpgradeRun(
   outcomes: readonly Outcome[],
   stored: Pick<Sibling, 'code' | 'state' | 'timers'>,
@@ -65,7 +69,8 @@ export function nextUpgradeRun(
   })
 
   if (hasFormer && former === undefined) return { code: formerCode, parts: TRIAL }
-  // The former code's trial ends the upgrade only if it failed for a temporary reason. Faulty or missing former code must not block its replacement.
+  // The former code's trial ends the upgrade only if it failed for a temporary reason. Faulty or
+  // missing former code must not block its replacement.
   if (
     former?.ok === false &&
     isTransient(former.failure) &&
@@ -122,8 +127,9 @@ export function nextUpgradeRun(
 }
 
 /**
- * Whether only the version's number changes, so that onUpgrade must not run again. That happens in a rollback, for an instance that the bad version has not
- * reached. Never true for a workflow's run, because a run restarts and resumes through its upgrade.
+ * Whether only the version's number changes, so that onUpgrade must not run again. That happens in
+ * a rollback, for an instance that the bad version has not reached. Never true for a workflow's
+ * run, because a run restarts and resumes through its upgrade.
  */
 function isSameCode(former: Code, { source }: Pick<Code, 'source'>): boolean {
   const hash = parseStub(source)?.hash
@@ -143,7 +149,10 @@ export function isTransient({ code }: Failure): boolean {
   return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
 }
 
-/** The outcome without its effects, if it is that of a trial, or of an upgrade that was refused. The event continues after both. */
+/**
+ * The outcome without its effects, if it is that of a trial, or of an upgrade that was refused. The
+ * event continues after both.
+ */
 export function withoutVoidEffects(
   { event, isTrial, local }: Invocation,
   outcome: Outcome

@@ -1,9 +1,12 @@
-// Conditions of requests. They are checked before any handler runs, and if one does not hold, nothing is written.
+// Conditions of requests. They are checked before any handler runs, and if one does not hold,
+// nothing is written.
 //
-// - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it, as with HTTP's
-//   If-Match and If-None-Match. A deleted or expired object counts as absent. An owner's put implies `noneMatch: '*'`, unless it
-//   repeats the put that has created the object. Fails with PRECONDITION_FAILED.
-// - `pin`: the hash of the code that the object must have. Among rivals it has selected the object already (../rivals.ts). Fails with PIN_MISMATCH.
+// - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since
+//   the client saw it, as with HTTP's If-Match and If-None-Match. A deleted or expired object
+//   counts as absent. An owner's put implies `noneMatch: '*'`, unless it repeats the put that has
+//   created the object. Fails with PRECONDITION_FAILED.
+// - `pin`: the hash of the code that the object must have. Among rivals it has selected the object
+//   already (../rivals.ts). Fails with PIN_MISMATCH.
 // - The key of a topic's bucket names its code, and takes no other. Fails with REFUSED.
 
 import {
@@ -69,7 +72,10 @@ export function namesUnknownVersions(request: TurnRequest, record: ObjectRecord)
   return !knowsAll
 }
 
-/** The request with the context that its condition implies: if `match` holds, the client has seen all versions, and supersedes them. */
+/**
+ * The request with the context that its condition implies: if `match` holds, the client has seen
+ * all versions, and supersedes them.
+ */
 export function withImpliedContext<Request extends PutRequest | DeleteRequest>(
   request: Request,
   record: ObjectRecord
@@ -78,10 +84,14 @@ export function withImpliedContext<Request extends PutRequest | DeleteRequest>(
   return match === '*' ? request : { ...request, context: record.context }
 }
 
-/** Whether the client has seen exactly what is stored: the record knows every write in the context, and the context covers every version. */
+/**
+ * Whether the client has seen exactly what is stored: the record knows every write in the context,
+ * and the context covers every version.
+ */
 function isCurrent(facts: EventFacts, context: VersionVector): boolean {
   const { record } = facts
-  // Only the versions that this write could supersede count. A rival that it leaves alone may have changed.
+  // Only the versions that this write could supersede count. A rival that it leaves alone may have
+  // changed.
   const versions = record.siblings.filter(({ dot }) => !isPassedOver(facts, dot))
   const seenDots = versions.filter((version) => hasSeen(context, version)).map(({ dot }) => dot)
   // Two coordinators may write equal versions for one put. It is enough to have seen one of them.
@@ -103,8 +113,9 @@ function failure(what: string, details?: Failure['details']): Failure {
 }
 
 /**
- * The failure if the object has other code than the request pins. A get or a delete of an absent object passes, because there is no code that
- * could differ. So does a put that creates a bucket (bucket.ts).
+ * The failure if the object has other code than the request pins. A get or a delete of an absent
+ * object passes, because there is no code that could differ. So does a put that creates a bucket
+ * (bucket.ts).
  */
 export function pinMismatch({ request, live }: EventFacts): Failure | undefined {
   const pin = pinOf(request)
@@ -122,8 +133,9 @@ export function pinMismatch({ request, live }: EventFacts): Failure | undefined 
 const BUCKET_KEY = new RegExp(`^${TOPIC_PREFIX}([0-9a-f]{64})/`)
 
 /**
- * The failure if a put would give its client control of a topic, which belongs to nobody. The client that creates a bucket could otherwise drop the
- * other peers: with other code, a later deploy, a short lifetime or a single copy.
+ * The failure if a put would give its client control of a topic, which belongs to nobody. The
+ * client that creates a bucket could otherwise drop the other peers: with other code, a later
+ * deploy, a short lifetime or a single copy.
  */
 export function topicTakeover({ request }: EventFacts): Failure | undefined {
   if (request.op !== 'put' || request.restored !== undefined) return undefined

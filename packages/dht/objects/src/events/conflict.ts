@@ -1,5 +1,6 @@
-// What requests do with versions that nothing has merged. A reader gets them all, and is told that they have no
-// one value. A write that would answer from one of them fails, unless it resolves them.
+// What requests do with versions that nothing has merged. A reader gets them all, and is told that
+// they have no one value. A write that would answer from one of them fails, unless it resolves
+// them.
 import {
   combine,
   type EncodedValue,
@@ -29,12 +30,18 @@ export const IN_CONFLICT: Failure = {
     'concurrent writes have left conflicting versions of the object, so it has no one answer; nothing was changed. Deploy code whose onMerge(siblings) combines their states, which "halley export" shows. "halley inspect" names other remedies'
 }
 
-/** Whether a write is missing from the live versions, because its upgrade has failed. A former owner's does not count. */
+/**
+ * Whether a write is missing from the live versions, because its upgrade has failed. A former
+ * owner's does not count.
+ */
 export function lacksWrite({ rivalry }: EventFacts): boolean {
   return rivalry?.replaced?.some((replaced) => !needsAdoption(replaced)) === true
 }
 
-/** A failure if the key only looks free: the deploy that a write has missed was followed by a deletion. */
+/**
+ * A failure if the key only looks free: the deploy that a write has missed was followed by a
+ * deletion.
+ */
 export function strandedWrite(facts: EventFacts): Failure | undefined {
   const { live, request } = facts
   if (live.length > 0 || !lacksWrite(facts)) return undefined
@@ -56,14 +63,19 @@ export function isInConflict(facts: EventFacts): boolean {
   )
 }
 
-/** Whether a handler has told its caller something of the state: it has replied, refused or thrown. */
+/**
+ * Whether a handler has told its caller something of the state: it has replied, refused or thrown.
+ */
 export function isAnswer(outcome: Outcome): boolean {
   return outcome.ok
     ? outcome.reply !== undefined || outcome.decision === 'refuse'
     : !isTransient(outcome.failure)
 }
 
-/** The facts with one version in place of the conflicting ones, if they have the same code, and the update has seen them. */
+/**
+ * The facts with one version in place of the conflicting ones, if they have the same code, and the
+ * update has seen them.
+ */
 export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
   const { context, update } = facts.request
   if (context === undefined || !update || facts.live.length < 2) return facts

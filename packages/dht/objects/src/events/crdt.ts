@@ -1,8 +1,10 @@
-// Connects the fields that merge by themselves (model/src/crdt) to the events of an object. A stored state has their bookkeeping, and a handler sees none:
+// Connects the fields that merge by themselves (model/src/crdt) to the events of an object. A
+// stored state has their bookkeeping, and a handler sees none:
 //
 //   stored state ──without bookkeeping──► handler ──plain state──► its changes are recorded ──► stored state
 //
-// A merge begins with the state that has the writes of all versions, so the object's onMerge has only its own rules to add.
+// A merge begins with the state that has the writes of all versions, so the object's onMerge has
+// only its own rules to add.
 import {
   adjustedState,
   areSameBytes,
@@ -74,7 +76,10 @@ export function mergedStateParts(
   return merged.isExact || areTwins ? parts : { ...parts, isInexact: true }
 }
 
-/** The outcome of a handler with the state that is to be stored, or a failure if a field does not fit its type. */
+/**
+ * The outcome of a handler with the state that is to be stored, or a failure if a field does not
+ * fit its type.
+ */
 export function withRecordedChanges(
   invocation: Invocation,
   outcome: Outcome,
@@ -100,7 +105,8 @@ function recorded(
   const { state, stateChanged, declaration: declared, written } = outcome
   if (declared !== undefined) {
     const conformed = conformedState(declared, state)
-    // The state of a load or an upgrade gets its bookkeeping once it is known which version it replaces.
+    // The state of a load or an upgrade gets its bookkeeping once it is known which version it
+    // replaces.
     return event === 'put' && !isOrdered(key)
       ? createdState(declared, conformed, given, time)
       : conformed

@@ -1,10 +1,14 @@
-// Decides a delete. Each live version that the client has seen, according to its context, may refuse in its onDelete; without a context,
-// each live version may. Code without an onDelete refuses everybody but its creator (../creator.ts). A tombstone then supersedes the versions,
-// and is kept until every replica has it. Equal versions, which two coordinators may write for one put, are deleted together.
+// Decides a delete. Each live version that the client has seen, according to its context, may
+// refuse in its onDelete; without a context, each live version may. Code without an onDelete
+// refuses everybody but its creator (../creator.ts). A tombstone then supersedes the versions, and
+// is kept until every replica has it. Equal versions, which two coordinators may write for one put,
+// are deleted together.
 //
-// An operator's delete (`force`) asks nobody. It needs the same standing as an import (restore.ts), which could replace the object anyway.
+// An operator's delete (`force`) asks nobody. It needs the same standing as an import (restore.ts),
+// which could replace the object anyway.
 //
-// `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
+// `deleteStep` is called again after each handler, with all outcomes so far, and returns the next
+// step (../step.ts).
 import {
   type DeleteRequest,
   type Edit,
@@ -63,7 +67,8 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   )
     return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
   const deciders = asked.filter((sibling) => handles(sibling, 'onDelete'))
-  // A rival is an independently created object under the same key (../rivals.ts). If one of equal rank refuses or fails, it stays, and the others are deleted.
+  // A rival is an independently created object under the same key (../rivals.ts). If one of equal
+  // rank refuses or fails, it stays, and the others are deleted.
   const staying = ignoredRefusers(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling) && !barred.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {
@@ -98,8 +103,9 @@ function isBarred(facts: EventFacts, version: Sibling): boolean {
 }
 
 /**
- * The edits if there is nothing to delete. A retry without a context still writes a tombstone, to carry its receipt. Otherwise a delayed first attempt could
- * delete an object that is put later. So does a delete that finds only versions whose upgrade has failed (catch-up.ts).
+ * The edits if there is nothing to delete. A retry without a context still writes a tombstone, to
+ * carry its receipt. Otherwise a delayed first attempt could delete an object that is put later. So
+ * does a delete that finds only versions whose upgrade has failed (catch-up.ts).
  */
 function editsOfAbsent(facts: EventFacts<DeleteRequest>): Edit[] {
   const { request, caller, record, now } = facts

@@ -1,5 +1,6 @@
-// Lets a deploy run its new onMerge at once, where the upgraded siblings may have no room. Each of them gets the new code, so a deploy would otherwise
-// enlarge the very record that it is to shrink. With room, the merge is left to the next event.
+// Lets a deploy run its new onMerge at once, where the upgraded siblings may have no room. Each of
+// them gets the new code, so a deploy would otherwise enlarge the very record that it is to shrink.
+// With room, the merge is left to the next event.
 import { type Dot, type Edit, includesDot, type PutRequest, type Sibling } from '@halley/model'
 import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf } from '../edits.ts'
@@ -9,7 +10,8 @@ import { type EventFacts, failDeploy, type Step } from '../step.ts'
 import { afterMerge } from './merge.ts'
 
 /**
- * @param facts `live` has the versions that the deploy is for, and `outcomes` those after its upgrades
+ * @param facts `live` has the versions that the deploy is for, and `outcomes` those after its
+ *   upgrades
  * @param edits one for each upgraded version
  */
 export function afterDeployMerge(
@@ -47,7 +49,10 @@ function withUpgraded(facts: EventFacts, edits: readonly Edit[]): EventFacts {
   return afterUpgrades(facts, [...unchanged, ...upgraded.keys()], upgraded)
 }
 
-/** The deploy's own edit if the version was merged with no other. Undefined if the deploy leaves the version as it is. */
+/**
+ * The deploy's own edit if the version was merged with no other. Undefined if the deploy leaves the
+ * version as it is.
+ */
 function editOf(facts: EventFacts, version: Sibling, edits: readonly Edit[]): Edit | undefined {
   if (!facts.made.has(version)) return undefined
   const supersedes = dotsOf(facts, version)

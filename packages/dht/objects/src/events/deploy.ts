@@ -1,18 +1,23 @@
-// A deploy: an object gets new code and keeps its state, its lifetime, its quorum and its replica-local state (`local`).
+// A deploy: an object gets new code and keeps its state, its lifetime, its quorum and its
+// replica-local state (`local`).
 //
 //   no live version:  as a put: [put]
 //   live versions:    [load] ──► [upgrade], or [load] with the old state ──► one edit for each version
 //
-// Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name.
+// Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler
+// of that name.
 //
-// - Only the object's creator may deploy (../creator.ts), because the new code sees the whole state. The old code is not asked, so a deploy
-//   can repair any handler.
-// - On an open network, a stranger's object under the same key (a rival, ../rivals.ts) stays as it is. A plain value may be a stranger's too,
-//   so it cannot be deployed to.
-// - The old state overrides the new code's initial data. The new code's onUpgrade, if it has one, continues from there.
+// - Only the object's creator may deploy (../creator.ts), because the new code sees the whole
+//   state. The old code is not asked, so a deploy can repair any handler.
+// - On an open network, a stranger's object under the same key (a rival, ../rivals.ts) stays as it
+//   is. A plain value may be a stranger's too, so it cannot be deployed to.
+// - The old state overrides the new code's initial data. The new code's onUpgrade, if it has one,
+//   continues from there.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
-// - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
-// - The old onMerge never runs, because it may be the handler that the deploy fixes. The new one runs in the next event, or at once (deploy-merge.ts).
+// - A version that has this code already stays as it is. So a deploy that is repeated does not
+//   upgrade the state twice.
+// - The old onMerge never runs, because it may be the handler that the deploy fixes. The new one
+//   runs in the next event, or at once (deploy-merge.ts).
 
 import {
   type Code,
@@ -120,7 +125,10 @@ function reachedVersions(facts: EventFacts<PutRequest>): readonly Sibling[] | Fa
   return deployRefusal(request, reached) ?? reached
 }
 
-/** The deleted or expired versions whose code has failed to upgrade a concurrent write, if the caller is their creator. */
+/**
+ * The deleted or expired versions whose code has failed to upgrade a concurrent write, if the
+ * caller is their creator.
+ */
 function endedHolders(facts: EventFacts<PutRequest>): Sibling[] {
   return (facts.rivalry?.replaced ?? [])
     .map(({ successor }) => successor)
@@ -139,7 +147,10 @@ function leftBehind(
     .map(({ version }) => version)
 }
 
-/** Whether the version gets the new code. A plain value beside versions with code does not: a client meant it as an update for them. */
+/**
+ * Whether the version gets the new code. A plain value beside versions with code does not: a client
+ * meant it as an update for them.
+ */
 function isReplaced(
   { code, ownership }: Sibling,
   live: readonly Sibling[],
@@ -181,7 +192,10 @@ function contentOf(
   }
 }
 
-/** In whose name the code upgrades a concurrent write (catch-up.ts). @param same the stored code, if only its signature changes */
+/**
+ * In whose name the code upgrades a concurrent write (catch-up.ts).
+ * @param same the stored code, if only its signature changes
+ */
 function deployerOf(
   { caller }: EventFacts,
   same: Code | undefined,

@@ -1,15 +1,18 @@
-// Decides a get. An object may have several concurrent versions. Each live one (neither deleted nor expired) answers for itself: with its
-// onGet or, without one, with its state. `getStep` is called again after each handler, with all outcomes so far.
+// Decides a get. An object may have several concurrent versions. Each live one (neither deleted nor
+// expired) answers for itself: with its onGet or, without one, with its state. `getStep` is called
+// again after each handler, with all outcomes so far.
 //
 //   a version's onGet has yet to run ──► invoke it
 //   all have run ──────────────────────► commit their changes, if any, and reply
 //
-// Rarely, a key has "rivals": objects that were created independently of each other (../rivals.ts). One that is outranked has no say.
+// Rarely, a key has "rivals": objects that were created independently of each other (../rivals.ts).
+// One that is outranked has no say.
 //
 // Invariants:
 // 1. What onGet or onMerge has changed is durable at a write quorum before the reply is sent.
-// 2. A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing:
-//    an onGet that would fails, so that no watcher has an answer for which the object has not been changed.
+// 2. A get that asks one replica alone changes only that replica's private state (`local`). A get
+//    for a watcher changes nothing: an onGet that would fails, so that no watcher has an answer for
+//    which the object has not been changed.
 // 3. Of the concurrent versions of one object, a get rewrites at most one, as a put does.
 
 import {
@@ -97,8 +100,9 @@ function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code)
 }
 
 /**
- * A rival's change or reply may exceed a limit, which must not fail the object's get. So the excessive changes are dropped. The replies are given
- * up last, because a put with the context of this get supersedes the rival, whether or not the client has seen it.
+ * A rival's change or reply may exceed a limit, which must not fail the object's get. So the
+ * excessive changes are dropped. The replies are given up last, because a put with the context of
+ * this get supersedes the rival, whether or not the client has seen it.
  */
 function answerWithinLimits(
   facts: EventFacts<GetOrCall>,
@@ -150,7 +154,8 @@ function answerStep(
     const ran = outcome?.ok === true ? outcome : undefined
     const reply = replyOf(facts, sibling, ran)
     replies.push(reply)
-    // What the handler has changed. A version without onGet is still written if onMerge has just made it.
+    // What the handler has changed. A version without onGet is still written if onMerge has just
+    // made it.
     const edit = ran === undefined ? mergeEdit(facts, sibling) : ownEdit(facts, sibling, ran)
     if (edit === undefined || !mayWrite || unchanged.includes(sibling)) continue
     // Invariant 3: a later version of the same object takes the place of an earlier one.
@@ -175,7 +180,8 @@ function answerStep(
 /** @param ran the outcome of the version's onGet, if it has one */
 function replyOf(facts: EventFacts, sibling: Sibling, ran: Succeeded | undefined): Mutable<Reply> {
   const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
-  // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
+  // If the handler returned nothing, a client with a reply token (capability) waits for a later
+  // event to call `comet.reply`.
   const silent =
     ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
   const reply: Mutable<Reply> = silent
@@ -190,7 +196,8 @@ function replyOf(facts: EventFacts, sibling: Sibling, ran: Succeeded | undefined
   return reply
 }
 
-// The replies of all versions have to fit into one message. As for a record, more is allowed if one of the values is large.
+// The replies of all versions have to fit into one message. As for a record, more is allowed if one
+// of the values is large.
 function repliesTooLarge(replies: readonly Reply[]): Failure | undefined {
   let used = 0
   let allowed: number = RECORD_BYTES
@@ -225,8 +232,9 @@ export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Si
 }
 
 /**
- * The reply to the usual get of a plain value, or undefined if the get needs `getStep`: it demands anything of the object, or the record has more
- * than one version, or one that may expire, or that has code, an owner or a quorum of its own.
+ * The reply to the usual get of a plain value, or undefined if the get needs `getStep`: it demands
+ * anything of the object, or the record has more than one version, or one that may expire, or that
+ * has code, an owner or a quorum of its own.
  */
 export function plainReply(request: GetRequest, { siblings }: ObjectRecord): Reply | undefined {
   const { instance, mail, source, pin, ownedBy, ownCopy } = request
@@ -240,8 +248,8 @@ export function plainReply(request: GetRequest, { siblings }: ObjectRecord): Rep
 }
 
 /**
- * A get of the source: the sources of all live versions with code, as texts. Each version must have `source: 'public'` in its state. No
- * handler runs.
+ * A get of the source: the sources of all live versions with code, as texts. Each version must have
+ * `source: 'public'` in its state. No handler runs.
  */
 export function sourceStep({ live, record, quorum }: EventFacts<GetRequest>): Step {
   const withCode = live.filter(({ code }) => code !== undefined)

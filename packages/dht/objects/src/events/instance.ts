@@ -1,13 +1,17 @@
-// Decides the events of an instance of a class (dht/model/src/instance.ts). A call runs a method, with up to two stages before it:
+// Decides the events of an instance of a class (dht/model/src/instance.ts). A call runs a method,
+// with up to two stages before it:
 //
 //   no instance      ──[put]──────┐
 //   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
 //   this version, or a later one ─┘
 // Brackets are runs in the sandbox; [upgrade] takes three (class-upgrade.ts).
-// `terms` names the version of the class that the instance should have, and a mode: `upgrade` and `remove` do only that, `call-existing` must not
-// create the instance, and the others are plain calls. A step is computed again after each run, from `facts` with the `outcomes` so far (../step.ts).
+// `terms` names the version of the class that the instance should have, and a mode: `upgrade` and
+// `remove` do only that, `call-existing` must not create the instance, and the others are plain
+// calls. A step is computed again after each run, from `facts` with the `outcomes` so far
+// (../step.ts).
 //
-// - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
+// - An instance exists from its first change. If the method changes nothing, what [put] made is
+//   dropped.
 // - If [upgrade] fails, the instance keeps its version, and the method runs on that.
 // - Other events of an instance, such as a tick or a merge, begin with the same [upgrade].
 import {
@@ -58,7 +62,8 @@ function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
 }
 
 export function instanceStep(original: CallFacts, terms: InstanceTerms): Step {
-  // A put that reached none of the instance's copies may have left a plain value as a sibling. That value is ignored.
+  // A put that reached none of the instance's copies may have left a plain value as a sibling. That
+  // value is ignored.
   const facts = original.live.every(isInstance)
     ? original
     : { ...original, live: original.live.filter(isInstance) }
@@ -79,7 +84,10 @@ function catchUpStep(facts: CallFacts, terms: InstanceTerms): Step {
   return terms.mode === 'upgrade' ? storeMergedStep(facts) : createStep(facts, terms)
 }
 
-/** Runs an event that is not a call. First upgrades the instance if this node's catalog of classes has a later version (`target`). */
+/**
+ * Runs an event that is not a call. First upgrades the instance if this node's catalog of classes
+ * has a later version (`target`).
+ */
 export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
   const { target, request } = facts
   return target !== undefined && mayUpgrade(request)
@@ -88,8 +96,9 @@ export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => St
 }
 
 /**
- * Events at a single replica (`alone`, or a tick that is not `on: 'primary'`) cannot change the state. A get of the `source` and an import (`restored`)
- * run no handler, and a deploy brings its own code.
+ * Events at a single replica (`alone`, or a tick that is not `on: 'primary'`) cannot change the
+ * state. A get of the `source` and an import (`restored`) run no handler, and a deploy brings its
+ * own code.
  */
 export function mayUpgrade(request: TurnRequest): boolean {
   switch (request.op) {
@@ -126,12 +135,16 @@ function createStep(facts: CallFacts, terms: InstanceTerms): Step {
   }
   const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(facts.request)
   if (isStored && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
-  // A version in `made` is written with the event, and supersedes these dots: here, those of tombstones and expired versions.
+  // A version in `made` is written with the event, and supersedes these dots: here, those of
+  // tombstones and expired versions.
   const made = new Map(isStored ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
   return nextStage({ ...facts, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
 }
 
-/** Upgrades each older version, except a workflow's run that `keepsCode`, and then runs `event`. @param isRequired the event fails if the upgrade does */
+/**
+ * Upgrades each older version, except a workflow's run that `keepsCode`, and then runs `event`.
+ * @param isRequired the event fails if the upgrade does
+ */
 function upgradeStep<C extends EventFacts>(
   facts: C,
   terms: ClassVersion,
@@ -205,8 +218,8 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
     facts.caller.connection?.event === 'emit' &&
     outcomes.some((one) => one.ok && hasSideEffects(one))
   ) {
-    // A gateway checks a connection's access with a dry run of its join, and expects this failure (ordered/classes/src/rooms/access.ts). So that is not
-    // logged as a violation.
+    // A gateway checks a connection's access with a dry run of its join, and expects this failure
+    // (ordered/classes/src/rooms/access.ts). So that is not logged as a violation.
     const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
     return {
       do: 'fail',
@@ -214,7 +227,8 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
       ...(method !== JOIN_METHOD && { violation: EMIT_WRITES })
     }
   }
-  // The mode `upgrade` has no method to run. It only stores what the earlier stages have made, upgraded or merged.
+  // The mode `upgrade` has no method to run. It only stores what the earlier stages have made,
+  // upgraded or merged.
   if (mode === 'upgrade') return storeMergedStep(facts)
   const step = getStep(facts)
   if (step.do === 'invoke' || !isInConflict(facts)) return step
@@ -222,7 +236,10 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
   return hasOnlyRead || outcomes.some(isAnswer) ? { do: 'fail', failure: IN_CONFLICT } : step
 }
 
-/** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */
+/**
+ * Deletes an instance of a removed class. A later version belongs to a new class of the same name,
+ * and is left alone.
+ */
 function removeStep(facts: CallFacts, terms: InstanceTerms): Step {
   const { now, quorum } = facts
   const live = facts.live.filter((version) =>
@@ -285,7 +302,10 @@ export const NOT_UPGRADED: Failure = {
   details: { handler: 'onUpgrade' }
 }
 
-/** Refuses requests that would bypass a class: a raw get or put cannot run a method, create an instance, or replace an instance's code. */
+/**
+ * Refuses requests that would bypass a class: a raw get or put cannot run a method, create an
+ * instance, or replace an instance's code.
+ */
 export function bypassFailure(facts: EventFacts): Failure | undefined {
   const { request, live, caller, target, stranger, guard } = facts
   const guarded = guard?.(request, live, caller.id, stranger === true)

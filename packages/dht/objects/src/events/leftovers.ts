@@ -1,12 +1,14 @@
-// Keeps a rename from being repeated. onUpgrade runs at every deploy, and a field that the code no longer declares stays in the state. So
-// `this.title = previous.name` would bring back the old name at the next deploy, over whatever was written since.
+// Keeps a rename from being repeated. onUpgrade runs at every deploy, and a field that the code no
+// longer declares stays in the state. So `this.title = previous.name` would bring back the old name
+// at the next deploy, over whatever was written since.
 import { type Content, encodeValue } from '@halley/model'
 import type { Outcome } from '../invocation.ts'
 import { propertiesOf } from '../step.ts'
 
 /**
- * The outcome of an upgrade from code that had an onUpgrade too, or a failure if it has overwritten a field with the value of a leftover: a field
- * that the new code names, but neither declares nor deletes.
+ * The outcome of an upgrade from code that had an onUpgrade too, or a failure if it has overwritten
+ * a field with the value of a leftover: a field that the new code names, but neither declares nor
+ * deletes.
  */
 export function unlessReverting(
   previous: Pick<Content, 'state'>,

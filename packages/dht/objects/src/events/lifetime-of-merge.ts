@@ -1,5 +1,5 @@
-// The lifetime of an object after onMerge. The handler begins with the `replication.lifetime` of the side that
-// lasts longest, and the one that it leaves decides:
+// The lifetime of an object after onMerge. The handler begins with the `replication.lifetime` of
+// the side that lasts longest, and the one that it leaves decides:
 //
 //   { at } or null   exactly that
 //   a duration       as long as the side that has it, or else that long after the latest write
@@ -41,7 +41,10 @@ export function withLongestLifetime(
   return encodeValue({ ...properties, replication }, 'the state', Number.POSITIVE_INFINITY)
 }
 
-/** @param hasRival whether the state may come from an outranked rival, which must not shorten the lifetime */
+/**
+ * @param hasRival whether the state may come from an outranked rival, which must not shorten the
+ *   lifetime
+ */
 export function withChosenLifetime(
   facts: EventFacts,
   merged: Sibling,

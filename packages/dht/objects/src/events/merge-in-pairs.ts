@@ -1,14 +1,19 @@
-// Merges versions two at a time if they exceed a limit together. Otherwise an object with many siblings could never merge them.
+// Merges versions two at a time if they exceed a limit together. Otherwise an object with many
+// siblings could never merge them.
 //
 //   [a] [b] [c] [d]  ──►  [a] [b] [cd]  ──►  [a] [bcd]  ──►  [abcd]
 //
-// If a pair does not fit into one version, its last member stays a sibling, and the others continue without it. An onMerge has to expect any part of
-// the versions anyway, because they reach a replica one by one.
+// If a pair does not fit into one version, its last member stays a sibling, and the others continue
+// without it. An onMerge has to expect any part of the versions anyway, because they reach a
+// replica one by one.
 import { type Failure, isRemnant, type Sibling } from '@halley/model'
 import { hasSay } from '../rivals.ts'
 import type { EventFacts, Step } from '../step.ts'
 
-/** What has become of a group of versions. With neither `merged` nor `failure`, they have too many timers between them. */
+/**
+ * What has become of a group of versions. With neither `merged` nor `failure`, they have too many
+ * timers between them.
+ */
 export interface MergeResult {
   readonly group: readonly Sibling[]
   readonly merged?: Sibling | undefined
@@ -83,7 +88,10 @@ function inPairs<S extends EventFacts>(
   })
 }
 
-/** The next pair has to see the time of the latest write in the version, and not that in the lineage of one member. */
+/**
+ * The next pair has to see the time of the latest write in the version, and not that in the lineage
+ * of one member.
+ */
 function withOwnTime(merged: Sibling): Sibling {
   const { lineage: _, ...version } = merged
   return isRemnant(merged) ? merged : version

@@ -1,18 +1,24 @@
-// onMerge: an object merges its concurrent versions into one, before the get or the update that found them continues.
+// onMerge: an object merges its concurrent versions into one, before the get or the update that
+// found them continues.
 //
 //   [a1: x] [b1: y]  ──merge──► z, which replaces a1 and b1 ──get, update──► one edit that supersedes a1 and b1
 //
 // - Only versions with the same code are merged with each other (model/record/siblings.ts).
-// - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two coordinators that merge the same
-//   versions make equal ones, which count as one.
-// - Fields with a crdt type are merged before onMerge runs (crdt.ts). If they leave anything open, the author needs an onMerge.
-// - What onMerge does to timers wins over the rules of model/record/reconcile.ts, and so does the lifetime in its state (lifetime-of-merge.ts).
+// - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two
+//   coordinators that merge the same versions make equal ones, which count as one.
+// - Fields with a crdt type are merged before onMerge runs (crdt.ts). If they leave anything open,
+//   the author needs an onMerge.
+// - What onMerge does to timers wins over the rules of model/record/reconcile.ts, and so does the
+//   lifetime in its state (lifetime-of-merge.ts).
 // - Versions that exceed a limit together are merged in pairs (merge-in-pairs.ts).
-// - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
-// - If replication finds concurrent versions without any request, the merge is an event of its own (storeMergedStep).
+// - If onMerge fails, the versions stay as they were. An error in it must not make the object
+//   unreadable.
+// - If replication finds concurrent versions without any request, the merge is an event of its own
+//   (storeMergedStep).
 //
-// The next step is computed again after each run of a handler, from `facts` (../step.ts): `live` has the versions, `outcomes` the runs so far, and `made`
-// the versions that this event has made but not stored, each with the dots that it replaces.
+// The next step is computed again after each run of a handler, from `facts` (../step.ts): `live`
+// has the versions, `outcomes` the runs so far, and `made` the versions that this event has made
+// but not stored, each with the dots that it replaces.
 import {
   type Code,
   clientTimeOf,
@@ -52,10 +58,11 @@ export function wouldMerge(live: readonly Sibling[]): boolean {
 }
 
 /**
- * The next merge to run. After the last one, the event continues: its facts have the merged versions in place of the concurrent ones, and lack the
- * outcomes of the merges.
+ * The next merge to run. After the last one, the event continues: its facts have the merged
+ * versions in place of the concurrent ones, and lack the outcomes of the merges.
  *
- * @param handler only versions that also define this handler are merged, because the event does not run the others
+ * @param handler only versions that also define this handler are merged, because the event does not
+ *   run the others
  */
 export function afterMerge<S extends EventFacts>(
   facts: S,
@@ -101,7 +108,8 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
       return version === group.at(-1) ? merged : []
     })
   }
-  // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge has joined the last rivals, only its heir's part stays.
+  // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge
+  // has joined the last rivals, only its heir's part stays.
   const isJoined = hasRivals(facts) && !hasRivals({ ...facts, live })
   const local = isJoined
     ? partOf(facts.local, (live.findLast(({ code }) => code) as Sibling).born)
@@ -109,7 +117,10 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
   return { ...facts, live, made, local }
 }
 
-/** A merge may end the object's life. Only the merge in the background still sees that version, because it has to store it. */
+/**
+ * A merge may end the object's life. Only the merge in the background still sees that version,
+ * because it has to store it.
+ */
 function withoutExpired<S extends EventFacts>(facts: S): S {
   const live = facts.live.filter(
     ({ expiresAt }) => expiresAt === undefined || expiresAt > facts.now
@@ -122,8 +133,9 @@ function withoutExpired<S extends EventFacts>(facts: S): S {
 }
 
 /**
- * Stores the versions that were upgraded, or made of several. One that only has a sibling's settings is left as it is: with a new dot, it would take that
- * sibling's place as the value of a get.
+ * Stores the versions that were upgraded, or made of several. One that only has a sibling's
+ * settings is left as it is: with a new dot, it would take that sibling's place as the value of a
+ * get.
  */
 export function storeMergedStep(facts: EventFacts): Step {
   const isNew = (version: Sibling): boolean =>
@@ -152,13 +164,19 @@ function groupsOf(live: readonly Sibling[], handler: string | undefined): readon
   )
 }
 
-/** The group without its outranked rivals, which give a merge only their states. If it has no other versions, they merge as equals. */
+/**
+ * The group without its outranked rivals, which give a merge only their states. If it has no other
+ * versions, they merge as equals.
+ */
 function speakersOf(facts: EventFacts, group: Group): Group {
   const own = decidingVersions({ ...facts, live: group })
   return own.length > 0 ? own : group
 }
 
-/** A tick (model/src/record/lineage.ts) must not make one client's write seem later than another's. Its own time counts only among ticks of the same write. */
+/**
+ * A tick (model/src/record/lineage.ts) must not make one client's write seem later than another's.
+ * Its own time counts only among ticks of the same write.
+ */
 function timeOf(version: Sibling, group: Group): number {
   const isAmongTicks =
     !isRemnant(version) && group.every((other) => clientTimeOf(other) === clientTimeOf(version))
@@ -197,7 +215,10 @@ function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sib
   return withInheritedIdentity(merged, group, facts)
 }
 
-/** Several homes may be merging because a timer is overdue on one side. With the minimum delay, they take turns again, and only one ticks. */
+/**
+ * Several homes may be merging because a timer is overdue on one side. With the minimum delay, they
+ * take turns again, and only one ticks.
+ */
 function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, members: Group): Sibling {
   const isRerun = ({ name, due, every, on }: Timer): boolean =>
     every === undefined &&
@@ -213,8 +234,9 @@ function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, member
 }
 
 /**
- * The homes take turns from a timer's due time on, so one that is long past would make all of them tick at once. It is raised to now, or to the time
- * of a timer that is overdue already. Two merges may then differ in that time, but they still count as one.
+ * The homes take turns from a timer's due time on, so one that is long past would make all of them
+ * tick at once. It is raised to now, or to the time of a timer that is overdue already. Two merges
+ * may then differ in that time, but they still count as one.
  */
 function withChosenTimers(
   facts: EventFacts,

@@ -1,5 +1,5 @@
-// Reads how far an instance is with its migrations (ordered/aso/src/guest/migrations.js). A node sees two things of them: a hidden field of the state with
-// their progress, and a timer.
+// Reads how far an instance is with its migrations (ordered/aso/src/guest/migrations.js). A node
+// sees two things of them: a hidden field of the state with their progress, and a timer.
 
 import {
   type EncodedValue,
@@ -11,16 +11,25 @@ import {
 
 export const MIGRATIONS_FIELD = '#halley:migrations'
 
-/** The timer that runs the next batch of a migration. An instance has it until it has finished all migrations of its version. */
+/**
+ * The timer that runs the next batch of a migration. An instance has it until it has finished all
+ * migrations of its version.
+ */
 export const MIGRATION_TIMER = 'halley:migration'
 
-/** For each migration that has begun: true if it is finished, or else the key of the last row that it has migrated. */
+/**
+ * For each migration that has begun: true if it is finished, or else the key of the last row that
+ * it has migrated.
+ */
 export type MigrationProgress = Readonly<Record<string, true | string>>
 
 const MARK = Buffer.from(MIGRATIONS_FIELD)
 const READER = new FieldReader([MIGRATIONS_FIELD])
 
-/** The progress in a state, if any. This runs at every write of an instance, so a quick search for the field's name comes before decoding. */
+/**
+ * The progress in a state, if any. This runs at every write of an instance, so a quick search for
+ * the field's name comes before decoding.
+ */
 export function migrationProgressOf(state: EncodedValue): MigrationProgress | undefined {
   if (!includesBytes(state, MARK)) return undefined
   const progress = READER.read(state)[MIGRATIONS_FIELD]

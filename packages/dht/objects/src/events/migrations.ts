@@ -1,7 +1,7 @@
-// Guards the progress of an instance's migrations, so that each migration runs once. The progress is a hidden
-// field of the state (migration-progress.ts). A handler could replace that field, and stored code may drop it
-// at a rollback. So the node lets only the migrations' own batches change the field, and lets nothing remove
-// a migration from it.
+// Guards the progress of an instance's migrations, so that each migration runs once. The progress
+// is a hidden field of the state (migration-progress.ts). A handler could replace that field, and
+// stored code may drop it at a rollback. So the node lets only the migrations' own batches change
+// the field, and lets nothing remove a migration from it.
 import { type EncodedValue, encodeValue, parseStub } from '@halley/model'
 import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
 import { propertiesOf } from '../step.ts'
@@ -12,7 +12,10 @@ import {
   migrationProgressOf
 } from './migration-progress.ts'
 
-/** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
+/**
+ * The outcome of an event, with the progress that the instance had before it. Upgrades have
+ * `withEarlierProgress`.
+ */
 export function withProgressKept(
   { event, source, state, timer }: Invocation,
   outcome: Outcome
@@ -30,7 +33,10 @@ export function withProgressKept(
   return before === undefined && !isUpdate ? outcome : withProgress(outcome, before)
 }
 
-/** The outcome of an upgrade or a batch. It keeps the progress of the migrations that its code does not declare. */
+/**
+ * The outcome of an upgrade or a batch. It keeps the progress of the migrations that its code does
+ * not declare.
+ */
 export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outcome {
   const before = migrationProgressOf(state)
   if (!outcome.ok || before === undefined) return outcome

@@ -1,6 +1,7 @@
-// The extra rules for events of an ordered object. It has one version, and every member of its Raft group must be able to continue from the
-// log alone. So this file refuses whatever would create siblings, keep state at one node (`local`), or make a network call from an event
-// that may still be discarded. Each error names an alternative.
+// The extra rules for events of an ordered object. It has one version, and every member of its Raft
+// group must be able to continue from the log alone. So this file refuses whatever would create
+// siblings, keep state at one node (`local`), or make a network call from an event that may still
+// be discarded. Each error names an alternative.
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import type { EventFacts, Step } from '../step.ts'
@@ -29,10 +30,12 @@ function requestRefusal({ request, live }: EventFacts): Failure | undefined {
   if ((request.restored?.siblings.length ?? 0) > 1) return SEVERAL_VERSIONS
   const { context, conditions, update } = request
   if (context === undefined || conditions?.match !== undefined) return undefined
-  // At an always-writable object, a put with a stale context becomes a sibling. Here it would silently overwrite what the client has not seen.
+  // At an always-writable object, a put with a stale context becomes a sibling. Here it would
+  // silently overwrite what the client has not seen.
   if (version !== undefined)
     return covers(context, version.dot) || version.code ? undefined : conflict('has changed')
-  // A put whose context saw an object must not create it again. Otherwise the holder of an expired lock would retake it without noticing.
+  // A put whose context saw an object must not create it again. Otherwise the holder of an expired
+  // lock would retake it without noticing.
   const wouldRecreate = hasSeenObject(context) && conditions?.noneMatch !== '*' && update !== true
   return wouldRecreate ? conflict('was deleted or has expired') : undefined
 }

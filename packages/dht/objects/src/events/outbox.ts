@@ -1,5 +1,6 @@
-// The part of messages and webhooks (dht/model/src/mail.ts) that concerns an event: what a handler may send, and the events that run onMessage and onAnswer.
-// These events are gets with the field `mail`, so a message creates or upgrades an instance as a call does.
+// The part of messages and webhooks (dht/model/src/mail.ts) that concerns an event: what a handler
+// may send, and the events that run onMessage and onAnswer. These events are gets with the field
+// `mail`, so a message creates or upgrades an instance as a call does.
 import {
   bareKey,
   checkAnswer,
@@ -47,17 +48,21 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   const [outcome] = outcomes
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   const isInstance = parseStub(version?.code?.source) !== undefined
-  // A message to an instance names no version if its class was removed. Such an instance is about to be deleted, so it counts as absent.
+  // A message to an instance names no version if its class was removed. Such an instance is about
+  // to be deleted, so it counts as absent.
   if (event === 'message' && request.instance === undefined && isInstance)
     return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
-  // A message from a workflow's run may be the call of a public method, which runs as a get (runs.ts).
+  // A message from a workflow's run may be the call of a public method, which runs as a get
+  // (runs.ts).
   const call = request.instance === undefined ? undefined : callOf(mail)
   const handler = call !== undefined ? 'onGet' : event === 'message' ? 'onMessage' : 'onAnswer'
   const hasHandler = version?.code !== undefined && handles(version, handler)
-  // The instance had an onAnswer when it sent, and has none now. The answer waits for a deploy, as it would if onAnswer threw.
+  // The instance had an onAnswer when it sent, and has none now. The answer waits for a deploy, as
+  // it would if onAnswer threw.
   if (event === 'answer' && !hasHandler && version?.born === born && isInstance)
     return { do: 'fail', failure: NO_ANSWER_HANDLER }
-  // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
+  // An answer is dropped if its sender has no onAnswer, or has been deleted and created again:
+  // `born` is the id of its incarnation.
   if (event === 'answer' && (!hasHandler || version.born !== born))
     return { do: 'commit', edits: [], quorum, answer: contextOnly }
   if (!hasHandler)
@@ -67,7 +72,8 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   if (outcome === undefined)
     return invoke(facts, version.code, event, { state: version.state, incoming: argument })
   const value = event === 'message' ? outcome.reply : undefined
-  // An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect.
+  // An answer that cannot be delivered fails its message. Otherwise the sender would get an error
+  // for a message that took effect.
   const failure =
     value && failureOf(() => checkAnswer(decodeBoxed(value, 'the answer to a message', SEND_BYTES)))
   if (failure !== undefined) return { do: 'fail', failure }
@@ -138,8 +144,9 @@ function sendsFailure(
 }
 
 /**
- * A failure if the arguments are nested too deeply for the receiver, which gets them one level deeper, as a field. Content shorter than VALUE_DEPTH bytes
- * cannot be, since each level takes a byte.
+ * A failure if the arguments are nested too deeply for the receiver, which gets them one level
+ * deeper, as a field. Content shorter than VALUE_DEPTH bytes cannot be, since each level takes a
+ * byte.
  */
 function nestingFailure({ kind, method, content }: Send): Failure | undefined {
   if (kind !== 'message' || content.length < VALUE_DEPTH) return undefined
@@ -178,7 +185,8 @@ export function sendingOf(
 ): Sending | undefined {
   const { request, outcomes, live } = facts
   if (violation !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
-  // If there is no object and no edit, the instance that onPut has prepared is dropped, and so are its sends.
+  // If there is no object and no edit, the instance that onPut has prepared is dropped, and so are
+  // its sends.
   const sends = allOf(edits.length === 0 && live.length === 0 ? [] : outcomes, 'sends')
   if (sends.length === 0) return undefined
   const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code
@@ -188,7 +196,10 @@ export function sendingOf(
   return { sends, isInstance, wantsAnswers, allowance: Math.floor(left / sends.length) - 1 }
 }
 
-/** How many sends the event may still cause, directly or through further events. This ends loops of messages. A run is bounded by its journal instead. */
+/**
+ * How many sends the event may still cause, directly or through further events. This ends loops of
+ * messages. A run is bounded by its journal instead.
+ */
 function allowanceOf(request: TurnRequest, isRun: boolean): number {
   return (isRun ? undefined : mailOf(request)?.allowance) ?? SEND_ALLOWANCE
 }

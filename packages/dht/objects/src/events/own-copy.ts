@@ -1,7 +1,8 @@
 // Decides a get that a client wants answered from its node's own copy, without a quorum.
 //
-// One copy cannot take a write, and discarding a get's changes would defeat an object that counts its gets or deletes itself when read. So
-// the get fails unless an ordinary get of this copy would have changed nothing. One copy cannot prove that there is no object either.
+// One copy cannot take a write, and discarding a get's changes would defeat an object that counts
+// its gets or deletes itself when read. So the get fails unless an ordinary get of this copy would
+// have changed nothing. One copy cannot prove that there is no object either.
 import type { GetRequest } from '@halley/model'
 import { hasSideEffects } from '../invocation.ts'
 import type { EventFacts, Step } from '../step.ts'

@@ -1,13 +1,18 @@
-// Objects choose their replication by the property `replication` of their state. It is read whenever an event makes a version.
+// Objects choose their replication by the property `replication` of their state. It is read
+// whenever an event makes a version.
 //
 //   replication: { n: 5, r: 3, w: 3, lifetime: '8h', every: '1h' }      all of it optional
 //
-// - n, r, w: the quorum of the object from this version on. Replication moves its copies accordingly.
-// - lifetime: counts from the event that set it to this value. Events that leave it equal do not prolong it. `{ at }` is an absolute end, and null none.
-// - every: the interval of the timer `replicas`, at which the object chooses its extra copies again (select.ts).
+// - n, r, w: the quorum of the object from this version on. Replication moves its copies
+//   accordingly.
+// - lifetime: counts from the event that set it to this value. Events that leave it equal do not
+//   prolong it. `{ at }` is an absolute end, and null none.
+// - every: the interval of the timer `replicas`, at which the object chooses its extra copies again
+//   (select.ts).
 //
-// Versions that a merge made are not touched, because all coordinators that merge the same versions have to make equal ones (lifetime-of-merge.ts).
-// Nor are versions from an export, which have all of this already.
+// Versions that a merge made are not touched, because all coordinators that merge the same versions
+// have to make equal ones (lifetime-of-merge.ts). Nor are versions from an export, which have all
+// of this already.
 
 import {
   areRelated,
@@ -40,7 +45,10 @@ import {
 } from './replication-choice.ts'
 import { applyTimerActions, SELECT_HANDLER, SELECT_TIMER } from './timers.ts'
 
-/** The step with the replication that the objects choose, or a failure if they choose what is not allowed. */
+/**
+ * The step with the replication that the objects choose, or a failure if they choose what is not
+ * allowed.
+ */
 export function withOwnReplication(step: CommitStep, facts: EventFacts): Step {
   if (facts.request.op !== 'put' && !step.edits.some(mayChoose)) return step
   try {
@@ -74,7 +82,8 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   if (choice === undefined) return edit
   if (request.op === 'put' && request.code !== undefined && !isClass(content.code))
     checkNames(choice, before)
-  // The version may have the quorum that a sibling has chosen since. A choice that the event has left alone must not undo that.
+  // The version may have the quorum that a sibling has chosen since. A choice that the event has
+  // left alone must not undo that.
   const hasSibling = facts.live.some(
     (other) => !parents.includes(other) && before && areRelated(other, before)
   )
@@ -92,7 +101,10 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   }
 }
 
-/** None for a new object, whose predecessor may only have turned out to be expired when this event merged it. */
+/**
+ * None for a new object, whose predecessor may only have turned out to be expired when this event
+ * merged it.
+ */
 function parentsOf({ born }: Content, { supersedes }: Edit, facts: EventFacts): readonly Sibling[] {
   const replaced = facts.live.filter(({ dot }) => includesDot(supersedes, dot))
   return hasRivals(facts) || replaced.some((one) => one.born === born) ? replaced : []
@@ -102,7 +114,10 @@ function isMerged({ state }: Content, facts: EventFacts): boolean {
   return mergedBy(facts).some((outcome) => outcome.ok && outcome.state === state)
 }
 
-/** Refuses the unknown options of new code. Those that the object has stored stay, so that they block no deploy. */
+/**
+ * Refuses the unknown options of new code. Those that the object has stored stay, so that they
+ * block no deploy.
+ */
 function checkNames(choice: Choice, before: Sibling | undefined): void {
   const stored = Object.keys((before && choiceOf(before)) ?? {})
   const unknown = Object.keys(choice).find(
@@ -140,7 +155,8 @@ function expiryOf(
   const end = endAt(lifetime, facts)
   const hasChosen = (version: Pick<Content, 'state'>): boolean =>
     areEqual(choiceOf(version)?.lifetime, lifetime)
-  // The handler may have begun with a merge of the parents, which keeps the lifetime of one, or with an upgrade, which may have chosen another.
+  // The handler may have begun with a merge of the parents, which keeps the lifetime of one, or
+  // with an upgrade, which may have chosen another.
   const before = basis?.version ?? parents.at(-1)
   const isSame =
     before !== undefined &&

@@ -1,4 +1,5 @@
-// Builds the version that a put writes, and the step that commits it and responds. Deploys and the buckets of topics commit in the same way.
+// Builds the version that a put writes, and the step that commits it and responds. Deploys and the
+// buckets of topics commit in the same way.
 
 import {
   type Code,
@@ -44,7 +45,8 @@ export function newVersion(
   const [own, asked] = [previous?.quorum, request.quorum]
   const unnamed = facts.caller.unnamed ?? request.unnamed ?? []
   const quorum = own && asked ? changedQuorum(own, asked, unnamed) : (asked ?? own)
-  // The incarnation id tells this object from earlier ones with the same key, so only a put at a free key draws a new one.
+  // The incarnation id tells this object from earlier ones with the same key, so only a put at a
+  // free key draws a new one.
   const incarnation = stored.at(-1)?.born ?? newIncarnation(facts)
   return {
     kind: 'value',
@@ -82,7 +84,8 @@ export function commitPut(
   const { request, outcomes } = facts
   const quorum = edits.at(-1)?.content?.quorum ?? facts.quorum
   const known = request.context ?? EMPTY_VECTOR
-  // The first outcome is that of the new code, whether it was loaded or put. It says whether the signature is an operator's.
+  // The first outcome is that of the new code, whether it was loaded or put. It says whether the
+  // signature is an operator's.
   const signed =
     request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
   const answered = { ...signed, ...answerOf(outcomes) }
@@ -91,7 +94,8 @@ export function commitPut(
     dots,
     ...answered
   })
-  // If the new code chooses the nodes for its extra copies, that handler runs right after the commit.
+  // If the new code chooses the nodes for its extra copies, that handler runs right after the
+  // commit.
   const selects =
     request.code !== undefined &&
     edits.some(({ content }) => content?.code?.handlers.includes(SELECT_HANDLER))

@@ -1,9 +1,11 @@
 // Decides which versions a put over a stored object (put.ts) supersedes, by their dots. The rules:
 //
-// 1. A plain value is superseded if the client has seen it, according to its context. A put without a context supersedes them all.
-// 2. A version with code is superseded only by the result of its own onUpdate, whatever the client has seen.
-// 3. Of the concurrent versions of one object, an update rewrites at most one. Otherwise two coordinators that cannot reach each other would
-//    double the versions with each update.
+// 1. A plain value is superseded if the client has seen it, according to its context. A put without
+//    a context supersedes them all.
+// 2. A version with code is superseded only by the result of its own onUpdate, whatever the client
+//    has seen.
+// 3. Of the concurrent versions of one object, an update rewrites at most one. Otherwise two
+//    coordinators that cannot reach each other would double the versions with each update.
 
 import {
   type Dot,
@@ -26,7 +28,9 @@ export interface UpdateRun {
   readonly outcome: Succeeded
 }
 
-/** What a new plain value supersedes: the values of rule 1, and the tombstones and expired versions. */
+/**
+ * What a new plain value supersedes: the values of rule 1, and the tombstones and expired versions.
+ */
 export function supersededByValue(facts: EventFacts<PutRequest>): Dot[] {
   const liveDots = facts.live.flatMap((version) => dotsOf(facts, version))
   const ended = facts.record.siblings
@@ -46,7 +50,9 @@ export function editsOfUpdate(facts: EventFacts<PutRequest>, runs: readonly Upda
   return [{ ...first, supersedes: [...first.supersedes, ...values] }, ...others]
 }
 
-/** Rule 1. Equal stored versions count as one live version, but the client has to have seen each. */
+/**
+ * Rule 1. Equal stored versions count as one live version, but the client has to have seen each.
+ */
 function replacedValues(facts: EventFacts<PutRequest>): Dot[] {
   const { record, request, live } = facts
   const dots = live.flatMap((version) => (version.code === undefined ? dotsOf(facts, version) : []))

@@ -1,4 +1,5 @@
-// Decides a put. What it does depends on what it brings, and on the live versions (neither deleted nor expired) that it finds:
+// Decides a put. What it does depends on what it brings, and on the live versions (neither deleted
+// nor expired) that it finds:
 //
 //   the put has          a free key           a plain value    an object with code
 //   ───────────────────  ───────────────────  ───────────────  ───────────────────────────────────────────────
@@ -6,8 +7,9 @@
 //   a value              stored               replaces it      refused
 //   a value and `update` NOT_FOUND            replaces it      [update] for each version, or refused without one
 //
-// Brackets are runs of onPut and onUpdate in the sandbox. `putStep` is called again after each run, with the outcomes of all runs so far, and
-// returns the next step. put-edits.ts decides which versions a put supersedes, and put-commit.ts builds the new version and the response.
+// Brackets are runs of onPut and onUpdate in the sandbox. `putStep` is called again after each run,
+// with the outcomes of all runs so far, and returns the next step. put-edits.ts decides which
+// versions a put supersedes, and put-commit.ts builds the new version and the response.
 
 import {
   defined,
@@ -97,8 +99,9 @@ function updateStep(given: EventFacts<PutRequest>): Step {
 }
 
 /**
- * Rarely, a key has rivals: objects that were created independently of each other (../rivals.ts). One of them cannot fail the put for all. So its
- * refusal or error is replaced with the outcome of an onUpdate that leaves its version unchanged.
+ * Rarely, a key has rivals: objects that were created independently of each other (../rivals.ts).
+ * One of them cannot fail the put for all. So its refusal or error is replaced with the outcome of
+ * an onUpdate that leaves its version unchanged.
  */
 function ignoringRefusalsOfRivals(
   facts: EventFacts<PutRequest>,

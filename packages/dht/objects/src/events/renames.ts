@@ -1,5 +1,6 @@
-// Applies `crdt.renamed` before an upgrade, so onUpgrade finds a renamed field under its new name. So
-// does the plan of a class's upgrade (upgrade-plan.ts), which counts it neither as new nor as removed.
+// Applies `crdt.renamed` before an upgrade, so onUpgrade finds a renamed field under its new name.
+// So does the plan of a class's upgrade (upgrade-plan.ts), which counts it neither as new nor as
+// removed.
 import {
   declarationOfState,
   type EncodedValue,

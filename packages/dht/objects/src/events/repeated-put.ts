@@ -1,8 +1,11 @@
-// Decides a put of code at a key that is taken. Such a put never writes, because only a deploy changes code.
+// Decides a put of code at a key that is taken. Such a put never writes, because only a deploy
+// changes code.
 //
-// It succeeds if the object has this code already, so that a program can put its object whenever it starts. But success must not hide that
-// a part of the put was dropped. So a value or a user has to be what the object was created with, and an owner has to be its own: otherwise an
-// author would take a stranger's object for the one that she has described. Only the creator may bring a value, which may be a guess at a secret.
+// It succeeds if the object has this code already, so that a program can put its object whenever it
+// starts. But success must not hide that a part of the put was dropped. So a value or a user has to
+// be what the object was created with, and an owner has to be its own: otherwise an author would
+// take a stranger's object for the one that she has described. Only the creator may bring a value,
+// which may be a guess at a secret.
 import { type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
 import { isCreator } from '../creator.ts'
 import { notOwner } from '../owners.ts'

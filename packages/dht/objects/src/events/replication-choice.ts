@@ -1,4 +1,5 @@
-// Reads the property `replication` of a state. own-replication.ts applies it to a write, and lifetime-of-merge.ts to a merge.
+// Reads the property `replication` of a state. own-replication.ts applies it to a write, and
+// lifetime-of-merge.ts to a merge.
 import {
   areSameBytes,
   type Content,
@@ -20,7 +21,10 @@ export type Choice = Readonly<Record<string, Value>>
 const PROPERTY = 'replication'
 const PROPERTY_BYTES = Buffer.from(PROPERTY)
 
-/** Decoding takes time, and most objects choose nothing. CBOR stores property names verbatim, so a state without these bytes lacks the property. */
+/**
+ * Decoding takes time, and most objects choose nothing. CBOR stores property names verbatim, so a
+ * state without these bytes lacks the property.
+ */
 export function mayHaveChoice({ state }: Pick<Content, 'state'>): boolean {
   return includesBytes(state, PROPERTY_BYTES)
 }
@@ -49,8 +53,9 @@ export function isAbsolute(lifetime: Value | undefined): lifetime is Choice | nu
 }
 
 /**
- * When an absolute lifetime ends. Undefined if it never does. An end that has passed counts as `now`, because the grace time runs from there: a record
- * that is purged at once could not stop an old copy from bringing the object back.
+ * When an absolute lifetime ends. Undefined if it never does. An end that has passed counts as
+ * `now`, because the grace time runs from there: a record that is purged at once could not stop an
+ * old copy from bringing the object back.
  * @throws ModelError DURATION_INVALID
  */
 export function endOf(lifetime: Choice | null, now: Millis): Millis | undefined {

@@ -1,14 +1,19 @@
-// The restore event: a put of versions from an export. They replace whatever is there, and keep their state, code, timers, lifetimes and
-// owners. No handler runs, because onPut already ran when the object was first put, and might reset the state.
+// The restore event: a put of versions from an export. They replace whatever is there, and keep
+// their state, code, timers, lifetimes and owners. No handler runs, because onPut already ran when
+// the object was first put, and might reset the state.
 //
-// On an open network, an object with code is replaced only through one of its homes, a node that the operator has named, or the node that
-// put it. An object with an owner's key needs one of the first two, even under a free key.
+// On an open network, an object with code is replaced only through one of its homes, a node that
+// the operator has named, or the node that put it. An object with an owner's key needs one of the
+// first two, even under a free key.
 //
-// The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
-// versions count as written now. With their old times they would look like copies that have missed a deletion. So do their crdt fields, which an
-// earlier removal would otherwise undo. Only siblings keep their histories, because they have yet to be merged by them.
+// The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an
+// earlier object under this key. The versions count as written now. With their old times they would
+// look like copies that have missed a deletion. So do their crdt fields, which an earlier removal
+// would otherwise undo. Only siblings keep their histories, because they have yet to be merged by
+// them.
 //
-// An export made after a partition may have more versions than a put may leave, so only the limits of a record apply.
+// An export made after a partition may have more versions than a put may leave, so only the limits
+// of a record apply.
 
 import {
   type Edit,
@@ -52,7 +57,8 @@ export function isStranger(
 export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectRecord): Step {
   const { record, caller, now } = facts
   const live = present(facts)
-  // An owner's signature does not cover the state, so a stranger could pass off its own under a free key.
+  // An owner's signature does not cover the state, so a stranger could pass off its own under a
+  // free key.
   const isGuarded =
     [...live, ...siblings].some(hasOwner) ||
     live.some(

@@ -1,14 +1,16 @@
-// Requests that this node may serve only under a restriction, because it is not their coordinator or has not read a quorum. If the request
-// needs more, the node declines it, and the coordinator serves it as usual. packages/dht/request-path/src/request/plan.ts says when that happens.
+// Requests that this node may serve only under a restriction, because it is not their coordinator
+// or has not read a quorum. If the request needs more, the node declines it, and the coordinator
+// serves it as usual. packages/dht/request-path/src/request/plan.ts says when that happens.
 //
 // The restriction is `no-side-effects`:
-// - A get runs `onGet` at one of the object's replicas (a home), provided that it only replies. If the handler changes anything, replies to
-//   another caller, calls other nodes or uses replica-local state (`local`), its run is discarded. Only the coordinator runs an object's
+// - A get runs `onGet` at one of the object's replicas (a home), provided that it only replies. If
+//   the handler changes anything, replies to another caller, calls other nodes or uses
+//   replica-local state (`local`), its run is discarded. Only the coordinator runs an object's
 //   events in order, and only its `local` sees every get.
-// - A watcher's get runs `onGet` at any node, because it may change nothing anyway. It is declined if the handler uses `local` or calls
-//   other nodes.
-// - A put with a context may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
-//   4.5).
+// - A watcher's get runs `onGet` at any node, because it may change nothing anyway. It is declined
+//   if the handler uses `local` or calls other nodes.
+// - A put with a context may write a plain value over nothing or over a plain value. That runs no
+//   handler, so any home may coordinate it (Dynamo, section 4.5).
 
 import {
   isGetOrCall,
@@ -41,14 +43,15 @@ export function shouldDecline(
   const terms = isGetOrCall(request) && !isForWatcher(request) ? request.instance : undefined
   if (terms !== undefined && (terms.mode === 'remove' || isBehind(live, terms))) return true
   if (target !== undefined && !isForWatcher(request) && isBehind(live, target)) return true
-  // A checked get (`alone`; see request-path/src/request/plan.ts) compares only two copies. They cannot prove that an object does not exist, nor meet a
-  // quorum that the object has chosen.
+  // A checked get (`alone`; see request-path/src/request/plan.ts) compares only two copies. They
+  // cannot prove that an object does not exist, nor meet a quorum that the object has chosen.
   if (isGetOrCall(request) && request.alone)
     return live.length === 0 || wouldMerge(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return true
   const isHome = list.slice(0, n).includes(self)
-  // In a large overlay, new homes make themselves known only to their neighbours. So a distant node may have asked the wrong nodes.
+  // In a large overlay, new homes make themselves known only to their neighbours. So a distant node
+  // may have asked the wrong nodes.
   if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
   if (request.op === 'get' && needsNoHandler(request, live)) return false
   const mayRun = isForWatcher(request) || isHome

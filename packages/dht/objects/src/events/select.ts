@@ -1,9 +1,11 @@
-// selectReplicas: the object chooses the nodes that hold copies besides its N regular replicas. The handler runs after a put has created or
-// replaced it, and each time that its timer `replicas` fires, at the first of the key's nodes that is up.
+// selectReplicas: the object chooses the nodes that hold copies besides its N regular replicas. The
+// handler runs after a put has created or replaced it, and each time that its timer `replicas`
+// fires, at the first of the key's nodes that is up.
 //
 //   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors) ──► place: leases and copies
 //
-// The handler sees this node's own copy. It must not change the object, because a choice makes no version.
+// The handler sees this node's own copy. It must not change the object, because a choice makes no
+// version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { contextOnly, type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
@@ -33,7 +35,10 @@ export function selectStep(facts: EventFacts<SelectRequest>): Step {
   }
 }
 
-/** A failure if the handler changed the object, or returned anything but neighbors that it was given. */
+/**
+ * A failure if the handler changed the object, or returned anything but neighbors that it was
+ * given.
+ */
 export function checkSelection({ event, neighbors = [] }: Invocation, outcome: Outcome): Outcome {
   if (event !== 'select' || !outcome.ok) return outcome
   const change = changedBy(outcome)

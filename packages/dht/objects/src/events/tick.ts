@@ -1,15 +1,19 @@
-// Runs a timer of an object that is due. One such run is called a tick. If several timers are due, this event runs the most overdue one;
-// the others get their own events. A timer runs either once for the object (`primary`) or at each of its replicas (homes):
+// Runs a timer of an object that is due. One such run is called a tick. If several timers are due,
+// this event runs the most overdue one; the others get their own events. A timer runs either once
+// for the object (`primary`) or at each of its replicas (homes):
 //
-//   primary   The object is read from a quorum. If the timer is still due, onTimer runs on a version in which it is. Its changes and the
-//             timer's next due time are one write. So a committed tick never runs again, and another home runs a tick that was not
-//             committed. That write yields to the concurrent writes of clients (model/src/record/lineage.ts).
-//   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
+//   primary   The object is read from a quorum. If the timer is still due, onTimer runs on a
+//             version in which it is. Its changes and the timer's next due time are one write. So a
+//             committed tick never runs again, and another home runs a tick that was not committed.
+//             That write yields to the concurrent writes of clients (model/src/record/lineage.ts).
+//   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with
+//             `local`.
 //
 // Invariants:
-// 1. A tick whose onTimer fails changes no state. Its timer is postponed, so that it holds up none of the object's other timers.
-// 2. A failed tick is retried until it succeeds. A single object also keeps the reason, for its author. If the tick ran at a replica, that
-//    node keeps it (../replica-failures.ts).
+// 1. A tick whose onTimer fails changes no state. Its timer is postponed, so that it holds up none
+//    of the object's other timers.
+// 2. A failed tick is retried until it succeeds. A single object also keeps the reason, for its
+//    author. If the tick ran at a replica, that node keeps it (../replica-failures.ts).
 // 3. A tick that fails through no fault of its handler commits nothing, so its timer stays due.
 import {
   areSameBytes,
@@ -114,8 +118,9 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
 }
 
 /**
- * Whether the timer runs. It does so even without an onTimer: the tick then fails (`checkTick`), so that it is
- * logged and retried. A stored version may have a default timer that its code does not get. That one is removed.
+ * Whether the timer runs. It does so even without an onTimer: the tick then fails (`checkTick`), so
+ * that it is logged and retried. A stored version may have a default timer that its code does not
+ * get. That one is removed.
  */
 function takesTick({ code }: Sibling, { given: isDefault }: Timer): boolean {
   return code !== undefined && (!isDefault || getsDefaultTimer(code))
@@ -145,7 +150,8 @@ function contentAfter(
   const tooManyTimers = timersFull(schedule.timers)
   if (tooManyTimers !== undefined)
     return { content: afterFailedTick(version, tick, tooManyTimers, now), violation: tooManyTimers }
-  // Repeating timers are left out, because one side may make up for several of the other's ticks in one.
+  // Repeating timers are left out, because one side may make up for several of the other's ticks in
+  // one.
   const isOneShot = version.timers?.some(
     ({ name, every }) => name === tick.name && every === undefined
   )
@@ -165,7 +171,10 @@ function afterFailedTick(version: Sibling, tick: Tick, failure: Failure, now: nu
   }
 }
 
-/** The timers after a successful tick: its own has advanced, and the handler may have set or cleared any. */
+/**
+ * The timers after a successful tick: its own has advanced, and the handler may have set or cleared
+ * any.
+ */
 function scheduleAfter(
   facts: EventFacts,
   version: Sibling,
@@ -174,22 +183,29 @@ function scheduleAfter(
 ): Pick<Content, 'timers'> {
   const actions = outcome.timers ?? []
   const { timers } = applyTimerActions(advance(version.timers, tick), actions, facts)
-  // The migration timer is exempt from the minimum delay, so its actions are applied a second time, without that delay. With a second between
-  // its batches, a migration of many rows would take hours.
+  // The migration timer is exempt from the minimum delay, so its actions are applied a second time,
+  // without that delay. With a second between its batches, a migration of many rows would take
+  // hours.
   const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
   const exempt = actions.filter(({ name }) => isMigrating && name === tick.name)
   const withoutMinimum = { ...facts, options: { ...facts.options, timerLeastMs: 0 } }
   return applyTimerActions(timers, exempt, withoutMinimum)
 }
 
-/** The version's content, to which the caller adds the new timers. It records the tick's failure, or else forgets that timer's last one. */
+/**
+ * The version's content, to which the caller adds the new timers. It records the tick's failure, or
+ * else forgets that timer's last one.
+ */
 function contentWithoutTimers(version: Sibling, tick: Tick, failure?: TimerFailure): Content {
   const { dot: _dot, timers: _timers, timerFailures: before = [], ...content } = version
   const timerFailures = withFailure(before, tick.name, failure)
   return timerFailures.length === 0 ? content : { ...content, timerFailures }
 }
 
-/** A failure in the form in which it is stored. Those of an instance are in the log of its class instead. */
+/**
+ * A failure in the form in which it is stored. Those of an instance are in the log of its class
+ * instead.
+ */
 function failureToKeep(
   version: Sibling,
   { name }: Tick,
@@ -209,8 +225,9 @@ function failureToKeep(
 
 // ── at each replica ──
 
-// A replica cannot advance the timer, which is part of the replicated version. It derives its next tick from its own `ticks`: under a timer's name,
-// when the last tick that it has run was due, and under its `retryName`, when to repeat a failed one. `id` gives each replica its own jitter.
+// A replica cannot advance the timer, which is part of the replicated version. It derives its next
+// tick from its own `ticks`: under a timer's name, when the last tick that it has run was due, and
+// under its `retryName`, when to repeat a failed one. `id` gives each replica its own jitter.
 function replicaStep(facts: EventFacts<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = facts
   const id = `${caller.id}\n${facts.request.key}`
@@ -222,11 +239,13 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const { timer, version } = overdue
   const due = dueAtReplica(id, timer, ticks.get(timer.name)) as number
   const fullTick = tickOf({ ...timer, due }, now)
-  // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
+  // Before its first tick of this timer, the node does not know how long it has had the object. So
+  // no tick counts as missed.
   const tick = ticks.has(timer.name) ? fullTick : { ...fullTick, missed: 0 }
 
   const [outcome] = outcomes
-  // The timer of selectReplicas runs no onTimer. Its tick is committed, and `selects` makes selectReplicas run afterwards.
+  // The timer of selectReplicas runs no onTimer. Its tick is committed, and `selects` makes
+  // selectReplicas run afterwards.
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
   if (outcome === undefined && !selects && takesTick(version, timer))
     return invokeTick(facts, version, tick)
@@ -292,7 +311,10 @@ function mostOverdue(
   return found
 }
 
-/** This replica's record of the ticks that it has run, with the new entry, and without the entries of timers that no longer exist. */
+/**
+ * This replica's record of the ticks that it has run, with the new entry, and without the entries
+ * of timers that no longer exist.
+ */
 function ticksAfter({ live, ticks }: EventFacts, entry: string, time: number): Ticks {
   const names = new Set(
     scheduleOf(live).flatMap(({ timer }) => [timer.name, retryName(live, timer.name)])

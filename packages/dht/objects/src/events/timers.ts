@@ -1,5 +1,6 @@
-// Timers of an object's versions: setting them as handlers ask, and their next due times after a tick (one run of a timer, see tick.ts).
-// Timers are part of the version, so they are replicated, superseded and deleted with it.
+// Timers of an object's versions: setting them as handlers ask, and their next due times after a
+// tick (one run of a timer, see tick.ts). Timers are part of the version, so they are replicated,
+// superseded and deleted with it.
 
 import {
   CONNECTIONS_TABLE,
@@ -36,7 +37,10 @@ export interface TimerFacts {
 const RETRY_MS = 5_000
 const LONGEST_RETRY_MS = 300_000
 
-/** Applies the timers that a handler has set and cleared. The first timer that an object sets itself replaces its default timer. */
+/**
+ * Applies the timers that a handler has set and cleared. The first timer that an object sets itself
+ * replaces its default timer.
+ */
 export function applyTimerActions(
   timers: readonly Timer[] | undefined,
   actions: readonly TimerAction[] | undefined,
@@ -56,8 +60,9 @@ export function applyTimerActions(
 type Program = Pick<Code, 'source' | 'handlers'>
 
 /**
- * Whether the code gets the default timer `tick`, which is Comet's periodic call of onTimer. Code that names
- * setTimer anywhere in its text chooses its own times, and so does every instance of a class.
+ * Whether the code gets the default timer `tick`, which is Comet's periodic call of onTimer. Code
+ * that names setTimer anywhere in its text chooses its own times, and so does every instance of a
+ * class.
  */
 export function getsDefaultTimer({ source, handlers }: Program): boolean {
   return (
@@ -75,11 +80,12 @@ export function firstTimers(
 }
 
 /**
- * The timers of a version that gets new code. It keeps those that the code can run, and those that have failed
- * are due at once. It gets a timer of Halley's only if the former code had no claim to it, so a cleared one
- * stays cleared.
+ * The timers of a version that gets new code. It keeps those that the code can run, and those that
+ * have failed are due at once. It gets a timer of Halley's only if the former code had no claim to
+ * it, so a cleared one stays cleared.
  *
- * An instance of a class keeps its timers even if the new code has no onTimer. They fail until a later version has one.
+ * An instance of a class keeps its timers even if the new code has no onTimer. They fail until a
+ * later version has one.
  * @param actions what the onUpgrade has set and cleared
  */
 export function upgradedTimers(
@@ -125,7 +131,10 @@ export function advance(
   })
 }
 
-/** The timers after a tick of one of them has failed. It is retried until it succeeds, because a deploy may fix the code. */
+/**
+ * The timers after a tick of one of them has failed. It is retried until it succeeds, because a
+ * deploy may fix the code.
+ */
 export function afterFailure(
   timers: readonly Timer[] = [],
   tick: Tick,
@@ -137,7 +146,8 @@ export function afterFailure(
   const withRetry = (retry: Partial<Timer>): Timer[] =>
     timers.map((one) => (one === timer ? { ...timer, due, failures: failures + 1, ...retry } : one))
   if (every === undefined) return withRetry({})
-  // `due` becomes the time of the retry, at the latest that of the next tick. `scheduled` keeps the failed tick's time, from which the schedule continues.
+  // `due` becomes the time of the retry, at the latest that of the next tick. `scheduled` keeps the
+  // failed tick's time, from which the schedule continues.
   const scheduled = tick.due
   return withRetry({ due: Math.min(due, scheduled + every * (tick.missed + 1)), scheduled })
 }
@@ -184,7 +194,10 @@ export function checkTimers(
   return isInRoom ? { ...outcome, timers: outcome.timers.map(asInRoom) } : outcome
 }
 
-/** Whether the object is a room with connections: it had some before the handler ran, or the handler has added one. */
+/**
+ * Whether the object is a room with connections: it had some before the handler ran, or the handler
+ * has added one.
+ */
 function hasConnections({ attachments }: Invocation, { attached = [] }: Succeeded): boolean {
   const hasJoined = attached.some(
     ([name, value]) => value !== null && name.startsWith(CONNECTIONS_TABLE)
@@ -192,7 +205,10 @@ function hasConnections({ attachments }: Invocation, { attached = [] }: Succeede
   return hasJoined || (attachments?.totals(CONNECTIONS_TABLE).count ?? 0) > 0
 }
 
-/** Lets a room's timer be due after 100 ms, because the loop of a game needs more than one tick a second. */
+/**
+ * Lets a room's timer be due after 100 ms, because the loop of a game needs more than one tick a
+ * second.
+ */
 function asInRoom(action: TimerAction): TimerAction {
   if (action.type !== 'set' || action.at !== undefined) return action
   return {

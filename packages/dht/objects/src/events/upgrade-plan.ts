@@ -1,11 +1,15 @@
-// Plans the upgrade of an instance to a new version of its class: which fields are new, renamed or lost. The node makes the plan, and the compiled class
-// applies it. This file also has the types that the two exchange.
+// Plans the upgrade of an instance to a new version of its class: which fields are new, renamed or
+// lost. The node makes the plan, and the compiled class applies it. This file also has the types
+// that the two exchange.
 //
-// A field that is absent from a state may be new, and need its initial value. Or it may be "used up": a method has deleted it, or set it to undefined, so
-// it must stay absent. The state cannot tell which. So the node learns the fields of both versions from a dry run of each constructor (a "trial").
+// A field that is absent from a state may be new, and need its initial value. Or it may be "used
+// up": a method has deleted it, or set it to undefined, so it must stay absent. The state cannot
+// tell which. So the node learns the fields of both versions from a dry run of each constructor (a
+// "trial").
 //
-// An instance also remembers the fields that earlier upgrades took out of its class (`removed`). Example: version 1 has `balance = 100`, version 2 drops
-// the field, and version 3 declares it again. Treating `balance` as new would silently reset it to 100, so the plan lists it as `lost`.
+// An instance also remembers the fields that earlier upgrades took out of its class (`removed`).
+// Example: version 1 has `balance = 100`, version 2 drops the field, and version 3 declares it
+// again. Treating `balance` as new would silently reset it to 100, so the plan lists it as `lost`.
 import {
   decodeValue,
   type EncodedValue,
@@ -44,13 +48,20 @@ export type UpgradePlan = {
   /** The new fields, which get their initial values. */
   readonly added: string[]
   readonly renamed: [from: string, to: string][]
-  /** The fields that are declared again after an earlier upgrade removed their values. The upgrade fails unless onUpgrade sets them. */
+  /**
+   * The fields that are declared again after an earlier upgrade removed their values. The upgrade
+   * fails unless onUpgrade sets them.
+   */
   readonly lost: string[]
-  /** The fields that were accessors in the former version. The upgrade fails unless onUpgrade sets them. */
+  /**
+   * The fields that were accessors in the former version. The upgrade fails unless onUpgrade sets
+   * them.
+   */
   readonly converted: string[]
   /**
-   * The fields in `lost` and `converted` whose old value cannot have moved to another field, because no field leaves the class. If the instance has no rows
-   * either, these do not fail the upgrade: they get their initial values, with a warning.
+   * The fields in `lost` and `converted` whose old value cannot have moved to another field,
+   * because no field leaves the class. If the instance has no rows either, these do not fail the
+   * upgrade: they get their initial values, with a warning.
    */
   readonly unkept: string[]
 }
@@ -74,8 +85,9 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
 }
 
 /**
- * The `this` of the upgrade: the initial values of the new fields, and for an onUpgrade a copy of the previous state. The node makes that copy, because the
- * sandbox does not charge for its input. A handler that copied a large state would run out of instructions.
+ * The `this` of the upgrade: the initial values of the new fields, and for an onUpgrade a copy of
+ * the previous state. The node makes that copy, because the sandbox does not charge for its input.
+ * A handler that copied a large state would run out of instructions.
  */
 export function upgradeInput(
   previous: Readonly<Record<string, unknown>>,
@@ -99,8 +111,8 @@ export function upgradeInput(
 const bare = (field: string): string => field.replace(/^[#_]/, '')
 
 /**
- * The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. A value moves to one
- * name only: the last of `next` that fits.
+ * The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They
+ * keep their values. A value moves to one name only: the last of `next` that fits.
  */
 export function renamedFields(
   former: readonly string[],
@@ -116,11 +128,12 @@ export function renamedFields(
 }
 
 /**
- * Returns the plan, and the removed fields that the instance remembers afterwards. Three phases: find the renamed fields; classify each other field that has an
- * initial value as added, lost, converted or left alone; then update the list of removed fields.
+ * Returns the plan, and the removed fields that the instance remembers afterwards. Three phases:
+ * find the renamed fields; classify each other field that has an initial value as added, lost,
+ * converted or left alone; then update the list of removed fields.
  * @param stored the names in the instance's state
- * @param former the fields of the instance's present version. Undefined if the code of that version is gone. A field then counts as new unless it
- * is optional.
+ * @param former the fields of the instance's present version. Undefined if the code of that version
+ *   is gone. A field then counts as new unless it is optional.
  */
 export function planUpgrade(
   stored: readonly string[],
@@ -132,7 +145,8 @@ export function planUpgrade(
   const hadValues = new Map(removed?.fields.map(({ name, hadValue }) => [name, hadValue]))
   const fields = [...next.valued, ...next.empty]
   const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
-  // Phase 1. If a renamed value fits two names, `renamedFields` takes the later. So names that the instance has had come first, and keep their own values.
+  // Phase 1. If a renamed value fits two names, `renamedFields` takes the later. So names that the
+  // instance has had come first, and keep their own values.
   const returning = fields.filter((field) => stored.includes(field) || hadValues.has(field))
   const targets = [...returning, ...fields.filter((field) => !returning.includes(field))]
   const renamed = renamedFields(formerFields, targets).filter(
@@ -149,7 +163,8 @@ export function planUpgrade(
   )
   const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
   const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [], unkept: [] }
-  // A field that leaves the class may hold the value of one that returns. Example: an onUpgrade moved `name` to `title`, and this upgrade rolls that back.
+  // A field that leaves the class may hold the value of one that returns. Example: an onUpgrade
+  // moved `name` to `title`, and this upgrade rolls that back.
   const isAnyLeaving =
     former === undefined ||
     [...stored, ...formerFields].some(
@@ -165,7 +180,8 @@ export function planUpgrade(
     ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
   ]
   // Phase 2: classify the fields that have an initial value, but no value in this instance:
-  //   it had a value when an earlier version removed it   `lost`, unless the class allows it to be empty
+  //   it had a value when an earlier version removed it   `lost`, unless the class allows it to be
+  //                                                       empty
   //   it was removed while it was empty                   it stays empty
   //   it replaces a setter                                `converted`
   //   otherwise                                           `added`
@@ -192,10 +208,12 @@ export function planUpgrade(
     // Undefined if the former version is unknown.
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
     if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
-    // A field that was removed earlier is not new. Nor is an optional one, unless the former version is known to have lacked it.
+    // A field that was removed earlier is not new. Nor is an optional one, unless the former
+    // version is known to have lacked it.
     if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
     if (goneSetters.includes(bare(field))) returns(field, plan.converted)
-    // The Bloom filter of removed names has false positives, so the author has to decide, in onUpgrade.
+    // The Bloom filter of removed names has false positives, so the author has to decide, in
+    // onUpgrade.
     else if (mayHave(removed?.filter, field)) plan.lost.push(field)
     else plan.added.push(field)
   }

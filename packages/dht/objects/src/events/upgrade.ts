@@ -1,5 +1,6 @@
-// Upgrades one version of a single object to new code, for a deploy (deploy.ts) or for a write that was
-// concurrent with one (catch-up.ts). It runs onUpgrade, or else loads the code with the old state.
+// Upgrades one version of a single object to new code, for a deploy (deploy.ts) or for a write that
+// was concurrent with one (catch-up.ts). It runs onUpgrade, or else loads the code with the old
+// state.
 import {
   type Code,
   CRDT_MARK,
@@ -29,7 +30,8 @@ export function upgrade(
   loaded?: Outcome
 ): { readonly next: Step } | Upgraded {
   const [plain, former] = [plainStateOf(version), version.code]
-  // With the same code, the deploy only adds a signature or the mark `isDeployed`, so no upgrade runs.
+  // With the same code, the deploy only adds a signature or the mark `isDeployed`, so no upgrade
+  // runs.
   const isSameCode = former?.hash === code.hash
   const { limits, deployedLimits } = facts.options
   const { stateBytes } = (hasDeployedLimits(facts, code.source) && deployedLimits) || limits
@@ -49,7 +51,8 @@ export function upgrade(
   if ('code' in state)
     return { outcome: { ok: false, failure: state, usage: NO_USAGE }, runs: loads }
   const hasProperties = propertiesOf({ state }) !== undefined
-  // The sandbox lays `state` over the code's initial data, so `this` begins as it would without an onUpgrade.
+  // The sandbox lays `state` over the code's initial data, so `this` begins as it would without an
+  // onUpgrade.
   if (code.handlers.includes('onUpgrade') && !isSameCode)
     return {
       next: invoke(facts, code, 'upgrade', { incoming: state, ...(hasProperties && { state }) })

@@ -5,8 +5,9 @@ import { stateWithProgress } from '../events/migrations.ts'
 import type { Outcome } from '../invocation.ts'
 
 /**
- * The state to upgrade, with its progress restored if it was lost. An instance without the migration timer
- * has finished all migrations of its version. So it gets the progress of a new instance.
+ * The state to upgrade, with its progress restored if it was lost. An instance without the
+ * migration timer has finished all migrations of its version. So it gets the progress of a new
+ * instance.
  * @param trial the outcome of that version's constructor
  */
 export function stateToUpgrade(

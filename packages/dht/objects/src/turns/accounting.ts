@@ -1,9 +1,12 @@
-// Decides who pays for a turn, which is one execution of an event, and when. The budgets themselves are in ../budgets/spending.ts.
+// Decides who pays for a turn, which is one execution of an event, and when. The budgets themselves
+// are in ../budgets/spending.ts.
 //
 // Invariants:
-// 1. Budgets are checked only before a turn's first handler. A turn that has begun may overdraw them, and later turns wait for the refill.
-// 2. A handler that ends is charged once. For a put or a delete the charge waits in `turn.unpaid`, because the object pays only if the
-//    request writes. Otherwise its sender pays (../budgets/senders.ts).
+// 1. Budgets are checked only before a turn's first handler. A turn that has begun may overdraw
+//    them, and later turns wait for the refill.
+// 2. A handler that ends is charged once. For a put or a delete the charge waits in `turn.unpaid`,
+//    because the object pays only if the request writes. Otherwise its sender pays
+//    (../budgets/senders.ts).
 import { type Failure, type Millis, sentBytes } from '@halley/model'
 import { attachedBy } from '../attached.ts'
 import { bytesOf, priceOf } from '../budgets/price.ts'
@@ -77,7 +80,10 @@ export class Accounting {
     turn.unpaid = undefined
   }
 
-  /** Charges a background event, such as a tick, for the copies that its write sends. A client pays for each write with a request instead. */
+  /**
+   * Charges a background event, such as a tick, for the copies that its write sends. A client pays
+   * for each write with a request instead.
+   */
   chargeCopies(turn: Turn, step: CommitStep): void {
     const facts = turn.facts as EventFacts
     const { key } = turn.request

@@ -1,7 +1,8 @@
-// Accepts or refuses an event that arrives at its coordinator, and creates its turn (../turn.ts). These checks come before the object is
-// read, so a refusal costs the other nodes nothing.
+// Accepts or refuses an event that arrives at its coordinator, and creates its turn (../turn.ts).
+// These checks come before the object is read, so a refusal costs the other nodes nothing.
 //
-// Invariant: an accepted event is both in `turns` and counted in its object's mailbox. A refused event is in neither.
+// Invariant: an accepted event is both in `turns` and counted in its object's mailbox. A refused
+// event is in neither.
 import {
   type Caller,
   type ClassVersion,
@@ -104,7 +105,10 @@ export class Arrivals {
     return spending.shareRefusal({ isBackground: true, isGet: false }, now())
   }
 
-  /** Counts the event in its object's mailbox. Returns a failure instead if the node or the mailbox is full. */
+  /**
+   * Counts the event in its object's mailbox. Returns a failure instead if the node or the mailbox
+   * is full.
+   */
   #reserveSlot(request: TurnRequest): Failure | undefined {
     const { turns, mailboxes, options, counts } = this.#parts
     if (turns.size >= options.turns) {

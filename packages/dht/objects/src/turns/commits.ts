@@ -1,12 +1,15 @@
-// Makes the changes of a turn durable, once its handlers have decided. A turn is one execution of an event, and these are its phases here:
+// Makes the changes of a turn durable, once its handlers have decided. A turn is one execution of
+// an event, and these are its phases here:
 //
 //   begin ──► [permitting] ──► committing ──► end
 //     │             └────────► sharing ─────► end    several turns share one write (shared-commits.ts)
 //     └──nothing to write───────────────────► end
 //
 // Invariants:
-// 1. A write that must not happen twice or late begins only with the permission of the client's node, which then asks no other coordinator.
-// 2. A permission from before a pause of this process is void, because the client may have given up since.
+// 1. A write that must not happen twice or late begins only with the permission of the client's
+//    node, which then asks no other coordinator.
+// 2. A permission from before a pause of this process is void, because the client may have given up
+//    since.
 // 3. A turn that writes succeeds only when the write is durable.
 import {
   type Commit,
@@ -33,7 +36,9 @@ import type { SharedCommits } from './shared-commits.ts'
 
 const REFUSED_BY_INDEX: ReadonlySet<string> = new Set(['INDEX_KEY_INVALID', 'UNIQUE_TAKEN'])
 
-/** After a pause of the process, the node receives its whole backlog of requests within this time. */
+/**
+ * After a pause of the process, the node receives its whole backlog of requests within this time.
+ */
 const BACKLOG_MS = 5_000
 
 export class Commits {
@@ -48,7 +53,8 @@ export class Commits {
   begin(turn: Turn, step: CommitStep): void {
     const { clockAhead, pauses, fail } = this.#parts
     const { record } = turn.facts as EventFacts
-    // The record may have gained versions from a shared commit since the clock was checked, and the edits may drop them as expired.
+    // The record may have gained versions from a shared commit since the clock was checked, and the
+    // edits may drop them as expired.
     const aheadMs = clockAhead(turn)
     const failure =
       clockFailure(aheadMs, turn.request, record) ?? lifetimeFailure(aheadMs, step.edits)
@@ -89,7 +95,8 @@ export class Commits {
     const { turns, emit } = this.#parts
     turn.phase = 'permitting'
     emit({ type: 'permit', turn: turn.id })
-    // Unless the answer came at once, the members of a shared commit would have to wait for it. So their write begins without this turn.
+    // Unless the answer came at once, the members of a shared commit would have to wait for it. So
+    // their write begins without this turn.
     const isUnanswered = turn.phase === 'permitting' && turns.has(turn.id)
     if (isUnanswered) this.#sharedCommits.flush(turn.request.key, turn)
   }
@@ -129,7 +136,10 @@ export class Commits {
     end(turn, responseOf(turn, answer(record, dots), record, self), true)
   }
 
-  /** The write has failed. @param mayBeVisible this node's disk refused the write, but other nodes may have stored it */
+  /**
+   * The write has failed.
+   * @param mayBeVisible this node's disk refused the write, but other nodes may have stored it
+   */
   failed(turn: Turn, failure: Failure, mayBeVisible: boolean): void {
     if (REFUSED_BY_INDEX.has(failure.code)) return this.#refusedByIndex(turn, failure)
     const shared = this.#sharedCommits.endWrite(turn)
@@ -152,8 +162,8 @@ export class Commits {
   }
 
   /**
-   * An index has refused the commit. That is the handler's fault, so the instance's log shows it. A timer is postponed as if it had thrown, and so blocks no
-   * other timer.
+   * An index has refused the commit. That is the handler's fault, so the instance's log shows it. A
+   * timer is postponed as if it had thrown, and so blocks no other timer.
    */
   #refusedByIndex(turn: Turn, failure: Failure): void {
     const { emit, end, advance } = this.#parts

@@ -1,15 +1,18 @@
-// Takes one handler from its invocation to a checked outcome. The diagram shows the phases of its turn, the execution of the event (../turn.ts):
+// Takes one handler from its invocation to a checked outcome. The diagram shows the phases of its
+// turn, the execution of the event (../turn.ts):
 //
 //   invoke ──► deciding ──the handler ends──► the outcome is charged and checked, and the turn takes its next step
 //                ├──it calls the network────► calling ──► deciding                  (../chains.ts)
 //                └──it reads an instance────► calling ──► returning ──► deciding    (../reads.ts)
 //
-// A turn keeps its object's lock, the gate, during a network call. It gives the gate up while it reads other instances, and is `returning`
-// until it has the gate again. The handler may also have run already, in one job of the sandbox with an earlier turn's (../batch.ts).
+// A turn keeps its object's lock, the gate, during a network call. It gives the gate up while it
+// reads other instances, and is `returning` until it has the gate again. The handler may also have
+// run already, in one job of the sandbox with an earlier turn's (../batch.ts).
 //
 // Invariants:
 // 1. Every outcome in `turn.outcomes` has been checked against what its kind of event allows.
-// 2. A handler that has seen the unwritten changes of a shared commit makes no network call, because the call would reveal them.
+// 2. A handler that has seen the unwritten changes of a shared commit makes no network call,
+//    because the call would reveal them.
 // 3. A suspended handler is either resumed or dropped, so the sandbox can free it.
 import { type Failure, isOrdered, type Mutable, type NodeId } from '@halley/model'
 import { attachmentsAfter, withoutDroppedAttachments } from '../attached.ts'
@@ -37,7 +40,10 @@ import type { TurnParts } from './parts.ts'
 import { violationEffect } from './results.ts'
 import type { SharedCommits } from './shared-commits.ts'
 
-/** Whether one of the `n` homes of this list comes after this node, is up, and would get to run the event. */
+/**
+ * Whether one of the `n` homes of this list comes after this node, is up, and would get to run the
+ * event.
+ */
 export type HasSuccessor = (list: readonly NodeId[], n: number) => boolean
 
 export class HandlerRuns {
@@ -46,7 +52,10 @@ export class HandlerRuns {
   readonly #parts: TurnParts
   readonly #sharedCommits: SharedCommits
   readonly #hasSuccessor: HasSuccessor | undefined
-  /** Turns that have taken their outcome from a batch. A loop continues them, because a recursion would be as deep as the batch is long. */
+  /**
+   * Turns that have taken their outcome from a batch. A loop continues them, because a recursion
+   * would be as deep as the batch is long.
+   */
   readonly #taken: { readonly turn: Turn; readonly outcome: Outcome }[] = []
 
   constructor(
@@ -89,7 +98,10 @@ export class HandlerRuns {
     this.#taken.length = 0
   }
 
-  /** Batches the turns that queue behind this one, and returns their invocations. Undefined if none can join. */
+  /**
+   * Batches the turns that queue behind this one, and returns their invocations. Undefined if none
+   * can join.
+   */
   formBatch(first: Turn): readonly LaterInvocation[] | undefined {
     const { mailboxes, turns, seeds, counts } = this.#parts
     const queue = mailboxes.queue(first.request.key)
@@ -122,7 +134,8 @@ export class HandlerRuns {
     turn.measured += result.micros ?? 0
     if (isSuspended(result)) return this.#onSuspended(turn, invocation, result)
 
-    // Some requests run their handlers with fewer rights, such as without side effects or without `local`.
+    // Some requests run their handlers with fewer rights, such as without side effects or without
+    // `local`.
     const restricted = enforceRestriction(request, withoutVoidEffects(invocation, result))
     this.#onEnded(turn, invocation, withoutLocal(request, restricted))
   }
@@ -140,7 +153,8 @@ export class HandlerRuns {
     if (outcome.ok && !checked.ok) emit(violationEffect(turn.id, invocation, checked.failure))
 
     let kept = withoutDroppedAttachments(checked)
-    // One of several objects under a key has seen only its own part of `local`, which goes back into the table of all parts (../rivals.ts).
+    // One of several objects under a key has seen only its own part of `local`, which goes back
+    // into the table of all parts (../rivals.ts).
     if (invocation.rival !== undefined)
       kept = withTable(kept, localAfter(turn.facts as EventFacts), invocation.rival)
     // `turn.facts` holds the same array, so the next step sees the outcome.
@@ -149,8 +163,8 @@ export class HandlerRuns {
   }
 
   /**
-   * A failure if a setting of this node has hindered the handler, and the next home can take the event (../own-settings.ts). The leader of an
-   * ordered object hands over its group instead.
+   * A failure if a setting of this node has hindered the handler, and the next home can take the
+   * event (../own-settings.ts). The leader of an ordered object hands over its group instead.
    */
   #reasonToDecline(
     turn: Turn,
@@ -201,7 +215,10 @@ export class HandlerRuns {
     this.#parts.emit({ type: 'sandbox.drop', turn: id, key: request.key, chain })
   }
 
-  /** Starts the handler's reads of other instances, and gives up the gate. Returns a failed outcome if the handler may not read. */
+  /**
+   * Starts the handler's reads of other instances, and gives up the gate. Returns a failed outcome
+   * if the handler may not read.
+   */
   #waitForReads(turn: Turn, waiting: Waiting): Outcome | undefined {
     const { mailboxes, passGate, now } = this.#parts
     const refusal = this.reads.wait(turn, waiting, now())
@@ -217,7 +234,9 @@ export class HandlerRuns {
     if (hasGate) this.resume(turn)
   }
 
-  /** A `returning` turn has the gate again, so its handler continues with the results of its reads. */
+  /**
+   * A `returning` turn has the gate again, so its handler continues with the results of its reads.
+   */
   resume(turn: Turn): void {
     const failed = this.reads.resume(turn)
     if (failed !== undefined) this.#onResult(turn, failed)

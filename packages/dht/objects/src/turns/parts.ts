@@ -1,5 +1,6 @@
-// What the parts in this folder share. ../objects.ts builds it. Each part does the work of one phase of a turn, which is one execution of an
-// event, and then hands the turn back through `advance`, `fail` or `end`.
+// What the parts in this folder share. ../objects.ts builds it. Each part does the work of one
+// phase of a turn, which is one execution of an event, and then hands the turn back through
+// `advance`, `fail` or `end`.
 import type { ClientResponse, Failure, Key, Millis, NodeId, TransitMap } from '@halley/model'
 import type { CacheStamps } from '../cache-stamps.ts'
 import type { Chains } from '../chains.ts'
@@ -13,8 +14,9 @@ import type { Turn } from '../turn.ts'
 import type { Accounting } from './accounting.ts'
 
 /**
- * The pauses of this node's process. During a pause, clients may give up on their requests and write through other nodes. So a permission
- * to write or a shared commit from before the latest pause is void.
+ * The pauses of this node's process. During a pause, clients may give up on their requests and
+ * write through other nodes. So a permission to write or a shared commit from before the latest
+ * pause is void.
  */
 interface Pauses {
   count: number
@@ -28,7 +30,10 @@ export interface TurnParts {
   readonly emit: (effect: ObjectsEffect) => void
   /** The monotonic clock. */
   readonly now: () => Millis
-  /** How far the cluster's clock is ahead of the turn's. It is 0 for an ordered object, whose group corrects the time itself. */
+  /**
+   * How far the cluster's clock is ahead of the turn's. It is 0 for an ordered object, whose group
+   * corrects the time itself.
+   */
   readonly clockAhead: (turn: Turn) => Millis
   readonly pauses: Pauses
   /** The turns in progress, by id. */
@@ -38,7 +43,10 @@ export interface TurnParts {
   readonly accounting: Accounting
   /** The handlers that wait for network calls. */
   readonly chains: Chains
-  /** Tracks whether the heap that the sandbox keeps for `comet.cached` still matches the stored version. */
+  /**
+   * Tracks whether the heap that the sandbox keeps for `comet.cached` still matches the stored
+   * version.
+   */
   readonly cacheStamps: CacheStamps
   /** The seeds of the handlers' randomness. */
   readonly seeds: Seeds
@@ -54,7 +62,8 @@ export interface TurnParts {
   /**
    * Ends a turn.
    * @param response undefined if the event has succeeded and has no client
-   * @param hasChanged whether the turn may have changed the object, so that waiting turns must read it again
+   * @param hasChanged whether the turn may have changed the object, so that waiting turns must read
+   *   it again
    */
   readonly end: (turn: Turn, response: ClientResponse | undefined, hasChanged: boolean) => void
 }

@@ -1,7 +1,8 @@
-// Emits the result of a turn, which is one execution of an event: the response to its client, and the actions that its handlers have
-// deferred until the commit.
+// Emits the result of a turn, which is one execution of an event: the response to its client, and
+// the actions that its handlers have deferred until the commit.
 //
-// Invariant: deferred actions are emitted only for a turn that has succeeded, and never for a watcher's get or a dry run.
+// Invariant: deferred actions are emitted only for a turn that has succeeded, and never for a
+// watcher's get or a dry run.
 import {
   type ClientResponse,
   defined,
@@ -35,7 +36,10 @@ import type { TurnParts } from './parts.ts'
 
 /** What an inspection learns from the replication core. */
 export interface InspectionSources {
-  /** Storage that the objects of an owning node (through which they were put) use at this node. Default: none. */
+  /**
+   * Storage that the objects of an owning node (through which they were put) use at this node.
+   * Default: none.
+   */
   readonly room?: (owner: NodeId) => OwnerStorage
   /** How an object with this record is stuck. Default: in no way. */
   readonly stuckOf?: (key: Key, record: ObjectRecord) => readonly Stuck[]
@@ -89,7 +93,10 @@ export class Results {
     else this.#parts.emit({ type: 'respond', turn, response })
   }
 
-  /** Replies to earlier callers, and sends extra copies to the nodes that the object has chosen. ../effects.ts describes each effect. */
+  /**
+   * Replies to earlier callers, and sends extra copies to the nodes that the object has chosen.
+   * ../effects.ts describes each effect.
+   */
   #emitDeferredActions({ id, request, outcomes, copies, afterwards }: Turn): void {
     const { chains, now, emit } = this.#parts
     if (isForWatcher(request) || isDryRun(request)) return
@@ -122,13 +129,19 @@ export class Results {
   }
 }
 
-/** A node leaves an event to the next if it exceeds a lowered limit (../own-settings.ts). If the object stays stuck, that limit is the cause. */
+/**
+ * A node leaves an event to the next if it exceeds a lowered limit (../own-settings.ts). If the
+ * object stays stuck, that limit is the cause.
+ */
 function causeOf(failure: Failure): Failure {
   const exceeded = failure.code === 'NO_REPLICA' ? failure.details?.exceeded : undefined
   return typeof exceeded === 'string' ? { ...failure, code: exceeded } : failure
 }
 
-/** Why a merge in the background has run handlers, but written nothing. If all have succeeded, only the number of timers is left (../events/merge.ts). */
+/**
+ * Why a merge in the background has run handlers, but written nothing. If all have succeeded, only
+ * the number of timers is left (../events/merge.ts).
+ */
 function mergeFailureOf({ request, outcomes, commit }: Turn): Failure | undefined {
   if (request.op !== 'merge' || outcomes.length === 0 || commit !== undefined) return undefined
   if (outcomes.some((outcome) => outcome.ok && outcome.isConflict)) return IN_CONFLICT
@@ -140,7 +153,10 @@ const TOO_MANY_TIMERS: Failure = {
   message: `the merged object would have more than ${TIMERS} timers`
 }
 
-/** Reports in the object's log that it is stuck. The message of its error is left to an inspection. It belongs to no turn. */
+/**
+ * Reports in the object's log that it is stuck. The message of its error is left to an inspection.
+ * It belongs to no turn.
+ */
 export function stuckLine(key: Key, stuck: Stuck): ObjectsEffect & { type: 'sandbox.rejected' } {
   const { code, cause, remedy } = explainStuck(stuck)
   const failure = { code, message: `${cause}. ${remedy}` }

@@ -1,15 +1,21 @@
-// Decides when the turns of a busy object share one quorum write, and when that write begins. A turn is one execution of an event, and the
-// gate is its object's lock. ../shared-commit.ts combines their changes. A shared commit has two states:
+// Decides when the turns of a busy object share one quorum write, and when that write begins. A
+// turn is one execution of an event, and the gate is its object's lock. ../shared-commit.ts
+// combines their changes. A shared commit has two states:
 //
-//   gathering   Each turn decides, joins as a member, and passes the gate on. The next turn sees the changes in memory.
-//   writing     The commit itself holds the gate, as SHARED. Its first writing member is `committing`, and receives the result for all.
+//   gathering   Each turn decides, joins as a member, and passes the gate on. The next turn sees
+//               the changes in memory.
+//   writing     The commit itself holds the gate, as SHARED. Its first writing member is
+//               `committing`, and receives the result for all.
 //
-// Gathering ends when the commit is full, when no further turn waits that could join, or when a turn has decided and cannot join.
+// Gathering ends when the commit is full, when no further turn waits that could join, or when a
+// turn has decided and cannot join.
 //
 // Invariants:
 // 1. An object has at most one shared commit at a time, and at least one of its members writes.
-// 2. A turn that has seen the gathered changes either becomes a member, whose response waits for the write, or runs again afterwards.
-// 3. A commit that began before a pause of this process is never written, because its clients may have given up.
+// 2. A turn that has seen the gathered changes either becomes a member, whose response waits for
+//    the write, or runs again afterwards.
+// 3. A commit that began before a pause of this process is never written, because its clients may
+//    have given up.
 import { type Commit, type Key, type ObjectRecord, TransitMap } from '@halley/model'
 import { SHARED } from '../mailbox.ts'
 import { isShareable, type Member, mayShare, SharedCommit } from '../shared-commit.ts'
@@ -41,7 +47,10 @@ export class SharedCommits {
     )
   }
 
-  /** Whether a shared commit is gathering, or one is worth starting because the next turn could join it. */
+  /**
+   * Whether a shared commit is gathering, or one is worth starting because the next turn could join
+   * it.
+   */
   shouldShare(turn: Turn, commit: Commit): boolean {
     const { key } = commit
     if (this.#gathering.has(key)) return true
@@ -125,7 +134,10 @@ export class SharedCommits {
     this.#holdGate(key, turns)
   }
 
-  /** Gives the gate to the shared commit. The `repeated` turns forget what they have decided, and return to the front of the queue. */
+  /**
+   * Gives the gate to the shared commit. The `repeated` turns forget what they have decided, and
+   * return to the front of the queue.
+   */
   #holdGate(key: Key, repeated: readonly Turn[]): void {
     for (const turn of repeated) {
       turn.phase = 'waiting'

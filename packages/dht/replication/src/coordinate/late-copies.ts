@@ -1,11 +1,13 @@
-// Deferred replication for objects whose onGet handler changes them often. An object that counts its gets, say, may change a hundred times
-// a second. Its coordinator (the node that runs its handlers) writes each version to only a write quorum, W of the N replicas (homes), and
-// soon afterwards sends the latest one to the others.
+// Deferred replication for objects whose onGet handler changes them often. An object that counts
+// its gets, say, may change a hundred times a second. Its coordinator (the node that runs its
+// handlers) writes each version to only a write quorum, W of the N replicas (homes), and soon
+// afterwards sends the latest one to the others.
 //
 //   changed again within LATE_MS ──► a version goes to W homes ──► acknowledged ──► after LATE_MS the others get the latest version
 //                                          └── one of them is late, or fails ──► the others get this version at once, as usual
 //
-// This applies only to changes by gets. Such an object is read through its coordinator, so no reader misses the other copies meanwhile.
+// This applies only to changes by gets. Such an object is read through its coordinator, so no
+// reader misses the other copies meanwhile.
 import {
   type Deadline,
   Deadlines,
@@ -32,7 +34,10 @@ interface LaggingHomes {
 /** A home gets its copy within this many milliseconds. */
 const LATE_MS = 500
 
-/** Copies that are due within this time are sent together, so that they take one network message and one commit. */
+/**
+ * Copies that are due within this time are sent together, so that they take one network message and
+ * one commit.
+ */
 const BATCH_MS = 100
 
 /** Keys whose last change is remembered. */
@@ -48,7 +53,10 @@ export class LateCopies {
     this.#init = init
   }
 
-  /** Records that a get changes the object. Returns whether another get did so within the last LATE_MS. */
+  /**
+   * Records that a get changes the object. Returns whether another get did so within the last
+   * LATE_MS.
+   */
   changes(key: Key): boolean {
     const now = this.#init.now()
     const before = this.#changedAt.get(key)

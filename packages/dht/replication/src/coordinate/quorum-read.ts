@@ -1,5 +1,6 @@
-// Decides when one read has enough answers, and when it asks more nodes (Dynamo, section 4.5). It sends nothing itself: reads.ts does.
-// A key's homes are its N replicas, and fallbacks are the next nodes of its preference list, which stand in for homes that are down.
+// Decides when one read has enough answers, and when it asks more nodes (Dynamo, section 4.5). It
+// sends nothing itself: reads.ts does. A key's homes are its N replicas, and fallbacks are the next
+// nodes of its preference list, which stand in for homes that are down.
 //
 //   reading ──► R answered ──► settling ──► all answered, or given up ──► settled: the stale homes are repaired
 //      │
@@ -17,24 +18,30 @@
 //   former-homes.ts   searches for an object that the homes do not know
 //   absence.ts        says when empty answers prove that there is no object
 //
-// The usual read asks R homes, gets equal answers, and is settled. To follow it, read `start`, `answered` and `#updatePhase`. There are five
-// reasons to ask more nodes, or to wait for more answers.
+// The usual read asks R homes, gets equal answers, and is settled. To follow it, read `start`,
+// `answered` and `#updatePhase`. There are five reasons to ask more nodes, or to wait for more
+// answers.
 //
-// Late or differing answers (`late`, `#askSparesIfStale`). The read asks the remaining homes if an answer is late, missing or different.
+// Late or differing answers (`late`, `#askSparesIfStale`). The read asks the remaining homes if an
+// answer is late, missing or different.
 //
-// Objects that seem not to exist (`#widenIfUnknown`, `#askFormerHomes`). The read is "widened": it searches for the key's former homes, and
-// waits for every node that it asks.
+// Objects that seem not to exist (`#widenIfUnknown`, `#askFormerHomes`). The read is "widened": it
+// searches for the key's former homes, and waits for every node that it asks.
 //
-// Full nodes (`#widenIfFull`). A home without free storage still answers reads, but its copy may be stale, because fallbacks take its writes.
-// Its answer is merged, but does not count towards R. If fewer than R other homes remain, the read asks the whole list, waits for all, and
-// counts every answer. A strict read asks the same nodes, although it counts only homes: a full home also refuses the copies of former homes.
+// Full nodes (`#widenIfFull`). A home without free storage still answers reads, but its copy may be
+// stale, because fallbacks take its writes. Its answer is merged, but does not count towards R. If
+// fewer than R other homes remain, the read asks the whole list, waits for all, and counts every
+// answer. A strict read asks the same nodes, although it counts only homes: a full home also
+// refuses the copies of former homes.
 //
-// The object's own N and R (`#followOwnQuorum`). An object may choose its quorum, and stores that choice in its record. So the read starts with
-// the default quorum, and switches when an answer shows another.
+// The object's own N and R (`#followOwnQuorum`). An object may choose its quorum, and stores that
+// choice in its record. So the read starts with the default quorum, and switches when an answer
+// shows another.
 //
-// Rivals (`#awaitsComparison`). While the vote between rival objects is undecided (answers.ts), the read waits for all homes. A rival could
-// avoid the vote by choosing R = 1. So a lower R applies only after one read has compared as many copies as the default R (`wasCompared`), or
-// if the other homes fail to answer.
+// Rivals (`#awaitsComparison`). While the vote between rival objects is undecided (answers.ts), the
+// read waits for all homes. A rival could avoid the vote by choosing R = 1. So a lower R applies
+// only after one read has compared as many copies as the default R (`wasCompared`), or if the other
+// homes fail to answer.
 import {
   hasSeveralIncarnations,
   type NodeId,
@@ -68,13 +75,17 @@ export type ReadPhase =
 export class QuorumRead {
   phase: ReadPhase = 'reading'
   /**
-   * The early nodes: those that became homes before their neighbours held any copy. If all homes of a key are early, it has no former homes to
-   * search. reads.ts adds a node before it passes on the node's answer.
+   * The early nodes: those that became homes before their neighbours held any copy. If all homes of
+   * a key are early, it has no former homes to search. reads.ts adds a node before it passes on the
+   * node's answer.
    */
   readonly early = new Set<NodeId>()
   /** A node has refused to show its copy, because it does not regard this node as a home. */
   isWithheld = false
-  /** A node without a copy has said that the object may exist at nodes that are down (repair/outages.ts). reads.ts sets this. */
+  /**
+   * A node without a copy has said that the object may exist at nodes that are down
+   * (repair/outages.ts). reads.ts sets this.
+   */
   isDoubted = false
   readonly #plan: ReadPlan
   readonly #answers: ReadAnswers
@@ -126,7 +137,8 @@ export class QuorumRead {
   unanswered(node: NodeId, isWithheld = false): NodeId[] {
     this.isWithheld ||= isWithheld
     this.#targets.markFailed(node)
-    // The object's own R is met, and only the check for rivals is left. That check is not worth a timeout at each fallback.
+    // The object's own R is met, and only the check for rivals is left. That check is not worth a
+    // timeout at each fallback.
     if (this.#awaitsComparison && this.#counted >= this.#quorum.r) this.#targets.dropFallbacks()
     const more =
       this.phase === 'reading' ? [...this.#targets.askAnother(), ...this.#askFormerHomes()] : []
@@ -168,7 +180,10 @@ export class QuorumRead {
     return this.#lazySearch?.hasBegun === true
   }
 
-  /** Whether the read waits for the default R, although the object has a lower one. See "Rivals" at the top. */
+  /**
+   * Whether the read waits for the default R, although the object has a lower one. See "Rivals" at
+   * the top.
+   */
   get #awaitsComparison(): boolean {
     const { quorum, wasCompared } = this.#plan
     return (
@@ -187,7 +202,10 @@ export class QuorumRead {
     return this.#quorum
   }
 
-  /** Answers needed and received, for the message of a failure. If the object seems not to exist, only homes count. */
+  /**
+   * Answers needed and received, for the message of a failure. If the object seems not to exist,
+   * only homes count.
+   */
   get count(): { need: number; got: number } {
     return {
       need: this.#quorum.r,
@@ -195,13 +213,18 @@ export class QuorumRead {
     }
   }
 
-  /** Whether no node knew the object, but too few homes answered to conclude that it does not exist. */
+  /**
+   * Whether no node knew the object, but too few homes answered to conclude that it does not exist.
+   */
   get isUnsure(): boolean {
     if (!needsConfirmation(this.#plan, this.isWithheld) || this.#answers.size === 0) return false
     return this.#answers.isUnknown && confirmations(this.#plan, this.#evidence) < this.#quorum.r
   }
 
-  /** For the error message: why the read cannot confirm that the object is absent, and what it needs. `isDoubted` has a message of its own. */
+  /**
+   * For the error message: why the read cannot confirm that the object is absent, and what it
+   * needs. `isDoubted` has a message of its own.
+   */
   get whyUnsure(): string {
     return whyUnconfirmed(this.#plan, this.#evidence)
   }
@@ -238,12 +261,14 @@ export class QuorumRead {
 
   // ── reasons to ask more nodes ──
 
-  // The record may say that the object has more homes, or needs more answers, than the read began with.
+  // The record may say that the object has more homes, or needs more answers, than the read began
+  // with.
   #followOwnQuorum(): NodeId[] {
     const { quorum: initial, voting } = this.#plan
     let own = ownQuorum(this.record)
-    // The read may have taken its quorum from a rival in an earlier answer. It returns to the initial quorum if the merged record names
-    // none, or if a lower N would exclude homes from an undecided vote.
+    // The read may have taken its quorum from a rival in an earlier answer. It returns to the
+    // initial quorum if the merged record names none, or if a lower N would exclude homes from an
+    // undecided vote.
     if (voting !== undefined && hasSeveralIncarnations(this.record))
       if (own === undefined || (own.n < initial.n && this.#answers.isContested)) own = initial
     if (own === undefined || this.phase !== 'reading') return []
@@ -258,11 +283,13 @@ export class QuorumRead {
     if (this.phase !== 'reading' || this.isWidened || !this.#answers.isUnknown) return []
     const { self, list, mayDecline } = this.#plan
     const isHome = this.#homes.includes(self)
-    // If this node is a home and has no record, the object is probably new. The read then widens without waiting for R answers.
+    // If this node is a home and has no record, the object is probably new. The read then widens
+    // without waiting for R answers.
     const seemsAbsent = this.#answers.size >= this.#quorum.r || (isHome && this.#answers.has(self))
     if (!seemsAbsent) return []
-    // In a large overlay, new homes make themselves known only to their neighbours. So a node that is not a home leaves the key to the coordinator.
-    // The overlay counts as large if the lookup has found as many nodes as it can (REPLICAS).
+    // In a large overlay, new homes make themselves known only to their neighbours. So a node that
+    // is not a home leaves the key to the coordinator. The overlay counts as large if the lookup
+    // has found as many nodes as it can (REPLICAS).
     if (mayDecline && list.length >= REPLICAS && !isHome) {
       this.phase = 'declined'
       return []
@@ -298,7 +325,10 @@ export class QuorumRead {
 
   // ── transitions ──
 
-  /** Makes the transitions of the diagram at the top, except to `declined`. @param asking the nodes that are about to be asked */
+  /**
+   * Makes the transitions of the diagram at the top, except to `declined`.
+   * @param asking the nodes that are about to be asked
+   */
   #updatePhase(asking: readonly NodeId[]): void {
     const isNonePending = asking.length === 0 && !this.#targets.isAnyPending
     if (this.phase === 'reading') {

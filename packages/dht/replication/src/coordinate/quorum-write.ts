@@ -1,17 +1,21 @@
-// Decides which nodes get a copy of one write and when it is durable enough (Dynamo, sections 4.5 and 4.6). It sends nothing itself:
-// writes.ts does. A key's homes are its N replicas, and fallbacks are the next nodes of its preference list.
+// Decides which nodes get a copy of one write and when it is durable enough (Dynamo, sections 4.5
+// and 4.6). It sends nothing itself: writes.ts does. A key's homes are its N replicas, and
+// fallbacks are the next nodes of its preference list.
 //
 //   replicating ──► W durable, and this node's own ──► acknowledged ──► N copies, or no node left ──► done
 //        └──► no node is left to ask ──► unmet
 //
-// All homes get their copies at once, while the coordinator stores its own. For a home that is down or does not answer, the next fallback
-// keeps a copy with a hint: it stands in for that home, and hands the copy over later. W durable copies acknowledge the write. The
-// coordinator's own has to be durable as well, because the object's next event reads it.
+// All homes get their copies at once, while the coordinator stores its own. For a home that is down
+// or does not answer, the next fallback keeps a copy with a hint: it stands in for that home, and
+// hands the copy over later. W durable copies acknowledge the write. The coordinator's own has to
+// be durable as well, because the object's next event reads it.
 //
-// If all homes run on one machine, the write also waits until a node elsewhere (the outsider) has stored a copy or failed to. That copy is not among the W.
+// If all homes run on one machine, the write also waits until a node elsewhere (the outsider) has
+// stored a copy or failed to. That copy is not among the W.
 //
 // Invariants:
-// 1. The phase only moves forward, and stays `replicating` until the coordinator's own store is over.
+// 1. The phase only moves forward, and stays `replicating` until the coordinator's own store is
+//    over.
 // 2. A fallback stands in for at most one home, so the W copies are on W different nodes.
 import type { Failure, NodeId, Quorum } from '@halley/model'
 import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
@@ -40,15 +44,24 @@ export interface Recipient {
 
 export class QuorumWrite {
   phase: WritePhase = 'replicating'
-  /** If the coordinator is not a home itself: the home, which is down, that its own copy stands in for. */
+  /**
+   * If the coordinator is not a home itself: the home, which is down, that its own copy stands in
+   * for.
+   */
   readonly ownHint: NodeId | undefined
-  /** Whether the coordinator's own store is over: it has succeeded, or the write does without it (`unstoredHere`). */
+  /**
+   * Whether the coordinator's own store is over: it has succeeded, or the write does without it
+   * (`unstoredHere`).
+   */
   #isOwnStoreOver = false
   readonly #plan: WritePlan
   readonly #fallbacks: Fallbacks
   /** Homes that the coordinator's own copy does not cover. */
   readonly #homes: readonly NodeId[]
-  /** Whether the coordinator's own copy is one of the N: it is a home, or stands in for one. Readers ask no other node. */
+  /**
+   * Whether the coordinator's own copy is one of the N: it is a home, or stands in for one. Readers
+   * ask no other node.
+   */
   readonly #ownCounts: boolean
   /** The recipients that have yet to answer, and the nodes whose copies are durable. */
   readonly #pending = new Map<NodeId, Recipient>()
@@ -71,14 +84,18 @@ export class QuorumWrite {
     this.#fallbacks = new Fallbacks(plan.list, plan.quorum.n, isExcluded)
   }
 
-  /** Homes that got no copy and that no fallback stands in for. The coordinator keeps a copy for them. */
+  /**
+   * Homes that got no copy and that no fallback stands in for. The coordinator keeps a copy for
+   * them.
+   */
   get unserved(): NodeId[] {
     return [...this.#unserved].filter((home) => !this.#stored.has(home))
   }
 
   /**
-   * The homes whose copies went to fallbacks, if no other home has stored this acknowledged write. The coordinator keeps a hint for each of them too.
-   * Without the hint, a coordinator that returns after a long absence would find no copy at these homes, and conclude that the object was
+   * The homes whose copies went to fallbacks, if no other home has stored this acknowledged write.
+   * The coordinator keeps a hint for each of them too. Without the hint, a coordinator that returns
+   * after a long absence would find no copy at these homes, and conclude that the object was
    * deleted (repair/survey.ts).
    */
   get bypassed(): NodeId[] {
@@ -120,7 +137,10 @@ export class QuorumWrite {
     this.#updatePhase()
   }
 
-  /** This node has refused its own copy of a write that can do without it. Returns which node gets one instead. */
+  /**
+   * This node has refused its own copy of a write that can do without it. Returns which node gets
+   * one instead.
+   */
   unstoredHere(): Recipient[] {
     const { self } = this.#plan
     this.#isOwnStoreOver = true
@@ -131,7 +151,10 @@ export class QuorumWrite {
     return this.unstored(self)
   }
 
-  /** The request's time is up: no further fallback is asked, but those already asked may still answer. */
+  /**
+   * The request's time is up: no further fallback is asked, but those already asked may still
+   * answer.
+   */
   stopAsking(): void {
     this.#fallbacks.drop()
   }
@@ -191,7 +214,10 @@ export class QuorumWrite {
   }
 }
 
-/** Why a write is not even begun. A lone node that kept its copy would hold data, and could no longer rejoin its cluster. */
+/**
+ * Why a write is not even begun. A lone node that kept its copy would hold data, and could no
+ * longer rejoin its cluster.
+ */
 export function tooFewNodes(list: PreferenceList, { w }: Quorum): Failure | undefined {
   if (list.length >= w) return undefined
   const message = `the write needs ${w} durable copies; ${list.length} could be made, for lack of nodes. Nothing was written`

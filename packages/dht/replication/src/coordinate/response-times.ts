@@ -1,26 +1,39 @@
-// Tracks the response times of other nodes, to decide when to hedge (ask another node as well) and which replicas to ask first.
+// Tracks the response times of other nodes, to decide when to hedge (ask another node as well) and
+// which replicas to ask first.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 
-/** Answers that the percentile is computed from: those of the last minute on an idle node, of the last moment on a busy one. */
+/**
+ * Answers that the percentile is computed from: those of the last minute on an idle node, of the
+ * last moment on a busy one.
+ */
 const RECENT_ANSWERS = 64
 
-/** The percentile is computed again after this many answers. With fewer, it would be meaningless. */
+/**
+ * The percentile is computed again after this many answers. With fewer, it would be meaningless.
+ */
 const COMPUTED_EVERY = 16
 
-/** A replica is late after this many milliseconds, until there are enough answers to estimate its latency. */
+/**
+ * A replica is late after this many milliseconds, until there are enough answers to estimate its
+ * latency.
+ */
 export const DEFAULT_LATE_MS = 100
 
 /** One request in this many may be hedged on average, in bursts of up to HEDGE_BURST. */
 const REQUESTS_PER_HEDGE = 20
 const HEDGE_BURST = 10
 
-/** At the percentile itself, ordinary answers would use up all hedges, and leave none for a node that is really slow. */
+/**
+ * At the percentile itself, ordinary answers would use up all hedges, and leave none for a node
+ * that is really slow.
+ */
 const LATE_FACTOR = 2
 
 /**
- * When to hedge a request, that is, to ask a second node because the first is late: after twice the 95th percentile of recent answers
- * (Dean and Barroso, "The Tail at Scale", 2013). Under overload everything is late, and hedging must not add to the load. So the time
- * for which an answer may wait for this node's own CPU is added, and hedges are rate-limited.
+ * When to hedge a request, that is, to ask a second node because the first is late: after twice the
+ * 95th percentile of recent answers (Dean and Barroso, "The Tail at Scale", 2013). Under overload
+ * everything is late, and hedging must not add to the load. So the time for which an answer may
+ * wait for this node's own CPU is added, and hedges are rate-limited.
  */
 export class Hedging {
   readonly #minMs: Millis
@@ -30,7 +43,10 @@ export class Hedging {
   #p95: Millis | undefined
   #hedgeTokens = HEDGE_BURST
 
-  /** @param minMs an answer that takes no longer than this is never late @param waitMs the node's load */
+  /**
+   * @param minMs an answer that takes no longer than this is never late
+   * @param waitMs the node's load
+   */
   constructor(minMs: Millis, waitMs = (): Millis => 0) {
     this.#waitMs = waitMs
     this.#minMs = minMs
@@ -44,7 +60,10 @@ export class Hedging {
     this.#p95 = sorted[Math.ceil(0.95 * sorted.length) - 1]
   }
 
-  /** A request begins. Returns the delay after which to hedge it, or undefined until there are enough answers to estimate one. */
+  /**
+   * A request begins. Returns the delay after which to hedge it, or undefined until there are
+   * enough answers to estimate one.
+   */
   begin(): Millis | undefined {
     this.#hedgeTokens = Math.min(HEDGE_BURST, this.#hedgeTokens + 1 / REQUESTS_PER_HEDGE)
     if (this.#p95 === undefined) return undefined
@@ -68,14 +87,17 @@ const NOISE_MS = 8
 const NODES_REMEMBERED = 1_024
 
 /**
- * The smoothed response time of each node. A read that asks only some of the replicas asks the fastest. Otherwise one distant or busy
- * replica would slow down two gets in three.
+ * The smoothed response time of each node. A read that asks only some of the replicas asks the
+ * fastest. Otherwise one distant or busy replica would slow down two gets in three.
  */
 export class ResponseTimes {
   readonly #smoothed = new LruMap<NodeId, Millis>(NODES_REMEMBERED)
   readonly #avoided = new LruMap<NodeId, true>(NODES_REMEMBERED)
 
-  /** The node is asked last until its next answer. So reads avoid a paused node long before it counts as down, and a new one while it lacks its copies. */
+  /**
+   * The node is asked last until its next answer. So reads avoid a paused node long before it
+   * counts as down, and a new one while it lacks its copies.
+   */
   avoid(node: NodeId): void {
     this.#avoided.set(node, true)
   }
@@ -88,8 +110,9 @@ export class ResponseTimes {
   }
 
   /**
-   * The nodes in the order in which to ask them: `self`, then `origin`, which has already sent its versions, then clearly faster ones
-   * before slower ones, and otherwise as given. A node that never answered counts as fast, so that it is tried.
+   * The nodes in the order in which to ask them: `self`, then `origin`, which has already sent its
+   * versions, then clearly faster ones before slower ones, and otherwise as given. A node that
+   * never answered counts as fast, so that it is tried.
    */
   ordered(nodes: readonly NodeId[], self: NodeId, origin?: NodeId): readonly NodeId[] {
     const rank = (node: NodeId): number =>

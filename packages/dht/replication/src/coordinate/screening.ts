@@ -1,6 +1,7 @@
-// On an open network, decides which answers to one read may be merged. A read also asks nodes that are no replicas of the key, such as former homes, and any
-// of them could forge a record that supersedes the object. So such an answer waits until all nearer nodes have answered. It counts only if it passes the test
-// of replica/senders.ts against what those nodes know.
+// On an open network, decides which answers to one read may be merged. A read also asks nodes that
+// are no replicas of the key, such as former homes, and any of them could forge a record that
+// supersedes the object. So such an answer waits until all nearer nodes have answered. It counts
+// only if it passes the test of replica/senders.ts against what those nodes know.
 import { isEmptyRecord, type Millis, merge, type NodeId, type ObjectRecord } from '@halley/model'
 import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
 import { judge } from '../replica/senders.ts'
@@ -15,7 +16,10 @@ export class Screening {
   readonly #list: PreferenceList
   readonly #isDown: (node: NodeId) => boolean
   readonly #isLate: (node: NodeId, known: ObjectRecord) => boolean
-  /** Nodes that were asked, and whose answers have not been released. The value is undefined until the node answers. */
+  /**
+   * Nodes that were asked, and whose answers have not been released. The value is undefined until
+   * the node answers.
+   */
   readonly #open = new Map<NodeId, Answer | undefined>()
   /** Nodes that have failed or are full, so that others stand in for them. */
   readonly #absent: NodeId[] = []
@@ -84,8 +88,8 @@ export class Screening {
   }
 
   /**
-   * Whether the reader is no replica, and a replica has withheld its copy for that reason. The other answers are then out of date or empty, so the read must
-   * fail.
+   * Whether the reader is no replica, and a replica has withheld its copy for that reason. The
+   * other answers are then out of date or empty, so the read must fail.
    */
   isShutOut(n: number, reader: NodeId): boolean {
     const isReplica = (node: NodeId): boolean => isAmongFirst(n, this.#list, node, this.#isDown)

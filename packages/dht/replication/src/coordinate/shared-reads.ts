@@ -1,18 +1,24 @@
-// Coalesces the quorum reads for watchers, the clients that follow an object's changes. After a write, each watcher may need a get of its
-// own (request-path/watchers.ts), and all of them want the same record.
+// Coalesces the quorum reads for watchers, the clients that follow an object's changes. After a
+// write, each watcher may need a get of its own (request-path/watchers.ts), and all of them want
+// the same record.
 //
-// A shared read may have begun just before a write that the watcher was notified of. That is harmless: the watcher sees from the answer's
-// version vector that it lacks the write, and gets the object again. Other requests do not share reads, because a client has to see its own
-// writes.
+// A shared read may have begun just before a write that the watcher was notified of. That is
+// harmless: the watcher sees from the answer's version vector that it lacks the write, and gets the
+// object again. Other requests do not share reads, because a client has to see its own writes.
 import { type Key, LruMap, type Millis, type ReadObject } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 
 type Answer = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
 interface SharedRead {
-  /** Gets after this time do not join the read. The window is shorter than the time between two gets of one watcher. */
+  /**
+   * Gets after this time do not join the read. The window is shorter than the time between two gets
+   * of one watcher.
+   */
   readonly until: Millis
-  /** The other gets that wait for the read. A "turn" is the number of one event in the objects core. */
+  /**
+   * The other gets that wait for the read. A "turn" is the number of one event in the objects core.
+   */
   readonly turns: number[]
   found?: ReadObject
   hasFailed?: true
@@ -33,7 +39,10 @@ export class SharedReads {
     this.#emit = emit
   }
 
-  /** Returns whether an earlier read answers this get (`turn`). Otherwise the caller has to start a read, which later gets may join. */
+  /**
+   * Returns whether an earlier read answers this get (`turn`). Otherwise the caller has to start a
+   * read, which later gets may join.
+   */
   joins(turn: number, key: Key, now: Millis): boolean {
     const shared = this.#byKey.get(key)
     if (shared === undefined || shared.hasFailed || shared.until <= now) {

@@ -1,5 +1,5 @@
-// The questions and answers of one short read (short-reads.ts). If the read turns out to be unusual, a quorum read takes them over, so that
-// no home is asked twice for the same thing.
+// The questions and answers of one short read (short-reads.ts). If the read turns out to be
+// unusual, a quorum read takes them over, so that no home is asked twice for the same thing.
 import {
   type CausalHistory,
   EMPTY_RECORD,
@@ -62,7 +62,9 @@ export class Question implements RemoteReader {
     return this.heir?.isWaiting?.() === true
   }
 
-  /** What the home has. Undefined if it has not said, or may have missed a write because it is full. */
+  /**
+   * What the home has. Undefined if it has not said, or may have missed a write because it is full.
+   */
   get history(): CausalHistory | undefined {
     const { answer } = this
     if (answer?.is === 'history') return answer.history
@@ -111,7 +113,10 @@ export class ShortRead {
     )
   }
 
-  /** Whether all homes that were asked have answered, and none knows a write that these versions lack. */
+  /**
+   * Whether all homes that were asked have answered, and none knows a write that these versions
+   * lack.
+   */
   isCoveredBy(versions: CausalHistory): boolean {
     return this.questions.every(
       ({ history }) => history !== undefined && includes(versions, history)
@@ -125,8 +130,8 @@ export class ShortRead {
   }
 
   /**
-   * Passes the node's answer to the reader, at once or when it comes. Returns false if the reader has to ask the node itself: it was not asked,
-   * or not for its copy.
+   * Passes the node's answer to the reader, at once or when it comes. Returns false if the reader
+   * has to ask the node itself: it was not asked, or not for its copy.
    */
   handOver(node: NodeId, reader: RemoteReader): boolean {
     const question = this.questions.find((asked) => asked.node === node && asked.heir === undefined)
@@ -142,7 +147,8 @@ export class ShortRead {
     if (answer?.is !== 'history') return answer
     const { copy } = this
     if (copy === undefined || !includes(copy, answer.history)) return undefined
-    // An outdated copy would add nothing to the merge. An empty one stands for it, so that the home is repaired.
+    // An outdated copy would add nothing to the merge. An empty one stands for it, so that the home
+    // is repaired.
     return { is: 'copy', record: sameRecord(copy, answer.history) ? copy : EMPTY_RECORD }
   }
 }

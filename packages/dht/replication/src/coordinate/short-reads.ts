@@ -1,5 +1,5 @@
-// The usual read, which needs none of the rules in quorum-read.ts: R homes are asked at once, and they agree. The first home supplies the object,
-// and the others only confirm its versions.
+// The usual read, which needs none of the rules in quorum-read.ts: R homes are asked at once, and
+// they agree. The first home supplies the object, and the others only confirm its versions.
 //
 //   the first home is      it supplies                         each other home answers
 //   ─────────────────────  ──────────────────────────────────  ───────────────────────────────────────────────
@@ -7,12 +7,13 @@
 //   another node           its copy                            its history: the versions without their values
 //   the coordinator        its reply to a get (`check`)        its history
 //
-// A read is unusual if a home is late, fails, is full or has other versions, if there is no object, or if the object has a quorum of its own. The
-// caller then takes the general path.
+// A read is unusual if a home is late, fails, is full or has other versions, if there is no object,
+// or if the object has a quorum of its own. The caller then takes the general path.
 //
 // Invariants:
 // 1. A read is decided exactly once.
-// 2. A read succeeds only if R homes that are not full have answered, and none knows a write that the result lacks.
+// 2. A read succeeds only if R homes that are not full have answered, and none knows a write that
+//    the result lacks.
 import {
   type CausalHistory,
   type Deadline,
@@ -41,7 +42,10 @@ export interface ShortReadRequest {
   readonly homes: readonly NodeId[]
 }
 
-/** Compares the versions that a coordinator has replied from with those of the other homes, as soon as these have answered. */
+/**
+ * Compares the versions that a coordinator has replied from with those of the other homes, as soon
+ * as these have answered.
+ */
 export type Check = (versions: CausalHistory, done: (isCurrent: boolean) => void) => void
 
 interface Waiting {
@@ -141,7 +145,10 @@ export class ShortReads {
     return this.#deadlines.next()
   }
 
-  /** Gives up the reads whose homes are late, as far as hedging is allowed. Under overload they keep waiting, because all homes are late. */
+  /**
+   * Gives up the reads whose homes are late, as far as hedging is allowed. Under overload they keep
+   * waiting, because all homes are late.
+   */
   tick(now: Millis): void {
     const { responseTimes, hedging } = this.#init
     for (const { read, until, decide } of this.#deadlines.due(now)) {

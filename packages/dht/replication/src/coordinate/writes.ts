@@ -1,12 +1,13 @@
-// Carries out the quorum writes that this node coordinates: stores its own copy, sends copies to the key's other replicas (its homes) at
-// the same time, and tells the objects core, which runs handlers, when enough of them are durable. quorum-write.ts decides which nodes get
-// a copy.
+// Carries out the quorum writes that this node coordinates: stores its own copy, sends copies to
+// the key's other replicas (its homes) at the same time, and tells the objects core, which runs
+// handlers, when enough of them are durable. quorum-write.ts decides which nodes get a copy.
 //
-// If this node's disk refuses the copy, the write fails here, although other nodes may have stored theirs. As after a crash of the
-// coordinator, the write may then become visible anyway.
+// If this node's disk refuses the copy, the write fails here, although other nodes may have stored
+// theirs. As after a crash of the coordinator, the write may then become visible anyway.
 //
-// A write also fails if this node was paused for a long time after it read the object. The new version carries the time of that read, and
-// tombstones are kept only for the grace time (replica/grace.ts). Nodes without a copy do not accept a version older than that, because the
+// A write also fails if this node was paused for a long time after it read the object. The new
+// version carries the time of that read, and tombstones are kept only for the grace time
+// (replica/grace.ts). Nodes without a copy do not accept a version older than that, because the
 // object may have been deleted since.
 import {
   type Cancel,
@@ -33,7 +34,10 @@ import { DEFAULT_LATE_MS, Hedging } from './response-times.ts'
 /** The parts that the writes of requests need. */
 export interface WriteParts extends Parts {
   readonly handoff: Handoff
-  /** The node that keeps an additional copy of the key, because all its `n` homes run on one machine. */
+  /**
+   * The node that keeps an additional copy of the key, because all its `n` homes run on one
+   * machine.
+   */
   readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
 }
 
@@ -52,10 +56,16 @@ interface Write {
   /** With the new versions. */
   record: ObjectRecord
   readonly dots: readonly Dot[]
-  /** Homes that get a later version instead, unless one of the others is late or fails (late-copies.ts). */
+  /**
+   * Homes that get a later version instead, unless one of the others is late or fails
+   * (late-copies.ts).
+   */
   postponed: readonly Recipient[]
   cancelLateness: Cancel
-  /** Disks that have reported the copy durable. Counted independently of `quorumWrite`, to assert that it acknowledges no write early. */
+  /**
+   * Disks that have reported the copy durable. Counted independently of `quorumWrite`, to assert
+   * that it acknowledges no write early.
+   */
   durable: number
   /** The objects core has its answer. */
   isAnswered: boolean
@@ -122,7 +132,8 @@ export class Writes {
     const hint = edits.length === 0 ? undefined : quorumWrite.ownHint
     if (hint !== undefined) counts.add('standIns')
     const change: Change = { record: base, edits, firstDot, visitor, local, hint }
-    // The other nodes get their copies as soon as the versions have dots (`made`). The replica may skip that call, and then they get them at `stored`.
+    // The other nodes get their copies as soon as the versions have dots (`made`). The replica may
+    // skip that call, and then they get them at `stored`.
     let write: Write | undefined
     const begin = (record: ObjectRecord, dots: readonly Dot[]): Write => {
       write = {
@@ -170,8 +181,9 @@ export class Writes {
   }
 
   /**
-   * Whether a quarter of the grace time has passed since the read, which leaves the rest for the copies to spread. Uses the wall clock,
-   * because the monotonic clock may stop while the node is paused.
+   * Whether a quarter of the grace time has passed since the read, which leaves the rest for the
+   * copies to spread. Uses the wall clock, because the monotonic clock may stop while the node is
+   * paused.
    */
   #wasPausedTooLong({ at, edits }: Commit): boolean {
     const { options, wall } = this.#init
@@ -192,7 +204,8 @@ export class Writes {
   }
 
   /**
-   * Whether some copies may be sent later (late-copies.ts): gets change the object often, only homes get copies, and this node is one.
+   * Whether some copies may be sent later (late-copies.ts): gets change the object often, only
+   * homes get copies, and this node is one.
    */
   #mayPostpone({ commit, list }: Write, recipients: readonly Recipient[]): boolean {
     const { key, byGet, edits, quorum } = commit
@@ -238,8 +251,10 @@ export class Writes {
     }
   }
 
-  // Answers the objects core once the write has its quorum (`acknowledged`), or cannot get it (`unmet`). When the write has ended, keeps hints for the
-  // homes that nobody stands in for (`unserved`). Homes that have a fallback may get one too, if the write has reached no other home (`bypassed`).
+  // Answers the objects core once the write has its quorum (`acknowledged`), or cannot get it
+  // (`unmet`). When the write has ended, keeps hints for the homes that nobody stands in for
+  // (`unserved`). Homes that have a fallback may get one too, if the write has reached no other
+  // home (`bypassed`).
   #advance(write: Write): void {
     const { turn, record, dots, quorumWrite, commit } = write
     const { counts, handoff, emit } = this.#init
@@ -281,8 +296,8 @@ export class Writes {
     quorumWrite.spare(postponed)
   }
 
-  // If the write lowered the object's N, its former homes get the new version too. One that misses it finds out when it compares its copy
-  // with the homes.
+  // If the write lowered the object's N, its former homes get the new version too. One that misses
+  // it finds out when it compares its copy with the homes.
   #sendToFormerHomes({ commit, list, record }: Write): void {
     const { self, isDown, remote } = this.#init
     const { key, quorum, formerN = 0 } = commit

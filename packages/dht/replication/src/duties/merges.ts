@@ -1,22 +1,24 @@
-// Merges concurrent versions in the background. Such versions can end up in one copy ("meet") without a client request: through hinted
-// handoff, read repair or anti-entropy. If the object has an onMerge handler for them, one of the key's replicas (homes) runs it as a
-// separate event.
+// Merges concurrent versions in the background. Such versions can end up in one copy ("meet")
+// without a client request: through hinted handoff, read repair or anti-entropy. If the object has
+// an onMerge handler for them, one of the key's replicas (homes) runs it as a separate event.
 //
 //   versions met ──► waiting ──► due ──► still unmerged? ──► this home acts? ──► merging ──► merged
 //                     ▲   ▲                                         │                 │
 //                     │   └── not yet, or not a home: checks again ◄┘                 │
 //                     └────── the object could not be read or written: tries again ◄──┘
 //
-// precedence.ts decides which home acts. If two homes merge at the same time they write equal versions, which need no further merging
-// (model/record/record.ts). If onMerge fails, the versions stay as they are until another one arrives.
+// precedence.ts decides which home acts. If two homes merge at the same time they write equal
+// versions, which need no further merging (model/record/record.ts). If onMerge fails, the versions
+// stay as they are until another one arrives.
 //
-// A node that is not a home does not merge, because the homes will when they get its copy. It keeps checking, because it may become a home
-// when others are permanently gone.
+// A node that is not a home does not merge, because the homes will when they get its copy. It keeps
+// checking, because it may become a home when others are permanently gone.
 //
-// Waiting keys are kept in memory. They are also marked in the index, where a restart finds them again. Keys beyond MAX_KEYS are merged
-// by their next get.
+// Waiting keys are kept in memory. They are also marked in the index, where a restart finds them
+// again. Keys beyond MAX_KEYS are merged by their next get.
 //
-// Keys that cannot be merged now hold up no others. They give up their place in memory to a new key, and their retries come last.
+// Keys that cannot be merged now hold up no others. They give up their place in memory to a new
+// key, and their retries come last.
 import {
   type Cancel,
   type Deadline,
@@ -33,17 +35,25 @@ import { countHomesBefore } from './precedence.ts'
 /** Maximum number of waiting keys: a megabyte or two. */
 const MAX_KEYS = 10_000
 
-/** The average time until the first check of a key, and between two checks. So a burst of transfers leads to one merge. */
+/**
+ * The average time until the first check of a key, and between two checks. So a burst of transfers
+ * leads to one merge.
+ */
 const CHECK_MS = 1_000
 
-/** Before it takes over, a home waits this many checks for each live home that precedes it in the preference list. */
+/**
+ * Before it takes over, a home waits this many checks for each live home that precedes it in the
+ * preference list.
+ */
 const CHECKS_PER_HOME = 5
 
 /** Waiting times double with each failure, from the first to the second value. */
 const RETRY_MS = 5_000
 const LONGEST_RETRY_MS = 300_000
 
-/** Retries in progress. Each may wait for a timeout, and meanwhile holds a place in the throttle. */
+/**
+ * Retries in progress. Each may wait for a timeout, and meanwhile holds a place in the throttle.
+ */
 const RETRIES_AT_ONCE = 4
 
 /** The longest time between two checks at a node that is not a home. */
@@ -71,7 +81,10 @@ export class Merges {
   readonly #due = new Set<Pending>()
   readonly #dueRetries = new Set<Pending>()
   readonly #retrying = new Set<Pending>()
-  /** The keys that are not in progress, and whose last merge failed or which have other homes. The oldest come first. */
+  /**
+   * The keys that are not in progress, and whose last merge failed or which have other homes. The
+   * oldest come first.
+   */
   readonly #stuck = new Set<Pending>()
 
   constructor(init: BackgroundParts) {
@@ -108,7 +121,8 @@ export class Merges {
   /**
    * Answers the effect `merge`.
    *
-   * @param done whether onMerge has run, even if it failed; otherwise the object could not be read or written
+   * @param done whether onMerge has run, even if it failed; otherwise the object could not be read
+   *   or written
    */
   merged(key: Key, done: boolean): void {
     const pending = this.#pending.get(key)

@@ -1,8 +1,10 @@
-// Tells other nodes of the objects that are stuck here (stuck.ts), so that the health of any node covers the whole cluster.
+// Tells other nodes of the objects that are stuck here (stuck.ts), so that the health of any node
+// covers the whole cluster.
 //
-// Each count of copies asks all nodes to `compare` (../repair/count-copies.ts). A node with stuck objects
-// precedes its answer with a notice for each kind: a `failed` message with the id 0, which no RPC has. On an
-// open network nodes neither send nor believe notices, because the keys are not for strangers.
+// Each count of copies asks all nodes to `compare` (../repair/count-copies.ts). A node with stuck
+// objects precedes its answer with a notice for each kind: a `failed` message with the id 0, which
+// no RPC has. On an open network nodes neither send nor believe notices, because the keys are not
+// for strangers.
 import { LruMap, type Message, type Millis, type NodeId, STUCK_KINDS } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { MAX_KEYS, type StuckCount, type StuckObjects } from './stuck.ts'

@@ -1,12 +1,15 @@
-// Notices the objects that are stuck (model/src/stuck.ts), for their logs, for inspections and for the node's health. Each replica (home) judges its own copy:
+// Notices the objects that are stuck (model/src/stuck.ts), for their logs, for inspections and for
+// the node's health. Each replica (home) judges its own copy:
 //
 //   a copy has siblings that nothing merges ──┐
 //   a merge or a tick has failed ─────────────┴─► suspected ──a minute later, still so──► reported ──the copy or the next attempt shows otherwise──► over
 //
 // A failure of onMerge itself is reported at once, because the same versions would fail again.
 //
-// Nothing is stored but a mark in the index, by which a restart finds siblings again. Merges and timers are tried again after a restart anyway.
-// Memory is bounded by MAX_KEYS. An object that finds no room is suspected again when its copy is next written or read from the disk, or its event fails.
+// Nothing is stored but a mark in the index, by which a restart finds siblings again. Merges and
+// timers are tried again after a restart anyway. Memory is bounded by MAX_KEYS. An object that
+// finds no room is suspected again when its copy is next written or read from the disk, or its
+// event fails.
 import {
   activeSiblings,
   type Cancel,
@@ -36,7 +39,10 @@ import { countHomesBefore } from './precedence.ts'
 /** What is resolved within this time is not reported. */
 const LASTING_MS = 60_000
 
-/** After a start, the siblings on the disk have lasted already. This is the time to learn that they were resolved meanwhile. */
+/**
+ * After a start, the siblings on the disk have lasted already. This is the time to learn that they
+ * were resolved meanwhile.
+ */
 const AFTER_START_MS = 20_000
 
 /** For each kind, the most keys that are suspected, and the most that are reported. */
@@ -141,7 +147,10 @@ export class StuckObjects {
 
   // ── what it reports ──
 
-  /** How the object is stuck, as far as this record, which may be newer than the node's copy, still shows it. */
+  /**
+   * How the object is stuck, as far as this record, which may be newer than the node's copy, still
+   * shows it.
+   */
   of(key: Key, record: ObjectRecord): Stuck[] {
     const found = STUCK_KINDS.flatMap((kind) => {
       const known = this.#cases[kind].reported.peek(key)
@@ -160,7 +169,10 @@ export class StuckObjects {
     })
   }
 
-  /** Siblings that this node has yet to report, or has no room for, have lasted if the last of them was written long ago. */
+  /**
+   * Siblings that this node has yet to report, or has no room for, have lasted if the last of them
+   * was written long ago.
+   */
   #oldSiblings(record: ObjectRecord): Stuck[] {
     const now = this.#init.wall()
     const code = whySiblingsStay(record, now)
@@ -293,7 +305,10 @@ export class StuckObjects {
   }
 }
 
-/** The entries of an owned key and the buckets of topics are merged by Halley, so no author could repair them. */
+/**
+ * The entries of an owned key and the buckets of topics are merged by Halley, so no author could
+ * repair them.
+ */
 function isJudged(key: Key): boolean {
   return !isOwned(key) && !isBucket(key)
 }

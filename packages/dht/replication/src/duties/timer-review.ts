@@ -1,11 +1,14 @@
-// Paces the review: the pass over the overdue timers that are on the disk but not in memory (timers.ts). There may be a million that cannot
-// run, so a review in which nothing succeeds must be cheap. One in which ticks succeed runs at full speed.
+// Paces the review: the pass over the overdue timers that are on the disk but not in memory
+// (timers.ts). There may be a million that cannot run, so a review in which nothing succeeds must
+// be cheap. One in which ticks succeed runs at full speed.
 import type { Millis, TimerEntry } from '@halley/model'
 
 /** From leaving a timer on the disk until the next review. */
 const REVIEW_MS = 60_000
 
-/** The same, once an overdue tick has succeeded. What held it up may have held up the others, too. */
+/**
+ * The same, once an overdue tick has succeeded. What held it up may have held up the others, too.
+ */
 const SOON_MS = 2_000
 
 /** Each timer that a review leaves on the disk again delays its next page by this much. */

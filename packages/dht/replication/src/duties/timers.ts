@@ -1,5 +1,6 @@
-// Runs the timers of objects when they are due. A node may hold a million timers. They are on the disk, in the order of time
-// (model/stored/timer-entry.ts). In memory are only the next ones, with one deadline for the first.
+// Runs the timers of objects when they are due. A node may hold a million timers. They are on the
+// disk, in the order of time (model/stored/timer-entry.ts). In memory are only the next ones, with
+// one deadline for the first.
 //
 //   read from the disk, or stored ──► waiting ──► due ──► checking ─► this home acts? ────► running ──► done
 //                                      ▲   ▲                                 │                 │
@@ -7,23 +8,28 @@
 //                                      └────── the object was not written: tries again ◄───────┘
 //
 // An object's homes are its N replicas. There are two kinds of timers:
-//   primary   runs once for the object, at the first home that is up (precedence.ts). The event writes the next due time, which is
-//             replicated to all homes. Each other home waits `timerPatienceMs` for every home before it, and takes over if its own copy
-//             still shows the timer as due.
+//   primary   runs once for the object, at the first home that is up (precedence.ts). The event
+//             writes the next due time, which is replicated to all homes. Each other home waits
+//             `timerPatienceMs` for every home before it, and takes over if its own copy still
+//             shows the timer as due.
 //   replica   runs at every home, for that home alone.
 //
-// Paging. The upcoming timers up to a point in time, the horizon, are in memory. Later ones are read a page at a time. If too many are
-// stored before the horizon, it moves nearer.
+// Paging. The upcoming timers up to a point in time, the horizon, are in memory. Later ones are
+// read a page at a time. If too many are stored before the horizon, it moves nearer.
 //
-// The backlog. Timers that cannot run must hold up no others, so they count neither against the pages nor against all the slots. The latest
-// MAX_RETRIES that have failed are retried from memory. The others are left on the disk, where a review finds them again (timer-review.ts).
-// So are the timers of objects that this node is not a home of, because it may become one. The review also takes over if more than a page
-// of timers is overdue at the start, because those may be the ones that could not run before.
+// The backlog. Timers that cannot run must hold up no others, so they count neither against the
+// pages nor against all the slots. The latest MAX_RETRIES that have failed are retried from memory.
+// The others are left on the disk, where a review finds them again (timer-review.ts). So are the
+// timers of objects that this node is not a home of, because it may become one. The review also
+// takes over if more than a page of timers is overdue at the start, because those may be the ones
+// that could not run before.
 //
 // Invariants:
-// 1. An object has at most one alarm, which stands for its next timer. So this node never runs two of its ticks at once.
+// 1. An object has at most one alarm, which stands for its next timer. So this node never runs two
+//    of its ticks at once.
 // 2. At most `timersAtOnce` alarms are `checking` or `running`. Each of them ends in `#release`.
-// 3. An alarm is only a reminder. The stored copy is read again before a tick, and decides whether the timer is due.
+// 3. An alarm is only a reminder. The stored copy is read again before a tick, and decides whether
+//    the timer is due.
 import {
   activeSiblings,
   type Cancel,
@@ -57,13 +63,16 @@ export interface TimersInit extends PrecedenceInit, Pick<Parts, 'replica' | 'cou
 }
 
 /**
- * Timers of one page. The next page is read when less than half a page is in memory. The horizon moves nearer when there are more than
- * MAX_PAGES pages.
+ * Timers of one page. The next page is read when less than half a page is in memory. The horizon
+ * moves nearer when there are more than MAX_PAGES pages.
  */
 const PAGE_SIZE = 1_000
 const MAX_PAGES = 4
 
-/** A tick that could not be written is retried after twice RETRY_MS. The delay doubles with each further failure, up to LONGEST_RETRY_MS. */
+/**
+ * A tick that could not be written is retried after twice RETRY_MS. The delay doubles with each
+ * further failure, up to LONGEST_RETRY_MS.
+ */
 const RETRY_MS = 1_000
 const LONGEST_RETRY_MS = 300_000
 
@@ -75,15 +84,27 @@ const BACKLOG_SHARE = 0.75
 /** A clock that is set back by less than this merely delays timers by the same amount. */
 const MAX_SET_BACK_MS = 60_000
 
-/** The in-memory state of an object's next timer. A `TimerEntry` is its entry on the disk: the key and the due time. */
+/**
+ * The in-memory state of an object's next timer. A `TimerEntry` is its entry on the disk: the key
+ * and the due time.
+ */
 interface Alarm extends TimerEntry {
-  /** Why it is in memory: it lies before the horizon, its tick has failed, or the review has read it. The last two are the backlog. */
+  /**
+   * Why it is in memory: it lies before the horizon, its tick has failed, or the review has read
+   * it. The last two are the backlog.
+   */
   readonly kind: 'upcoming' | 'retry' | 'reviewed'
-  /** `due`: it waits for a free slot. `checking`: the copy is read, and the homes are looked up. `running`: the objects core has the tick. */
+  /**
+   * `due`: it waits for a free slot. `checking`: the copy is read, and the homes are looked up.
+   * `running`: the objects core has the tick.
+   */
   phase: 'waiting' | 'due' | 'checking' | 'running'
   /** Consecutive attempts in which the object was not written. */
   tries: number
-  /** What has become of the due time while the alarm was checked or run. `none`: this node has no timer left to wait for. */
+  /**
+   * What has become of the due time while the alarm was checked or run. `none`: this node has no
+   * timer left to wait for.
+   */
   nextDue: Millis | 'unchanged' | 'none'
   cancel: Cancel
 }
@@ -95,7 +116,10 @@ interface Queue {
   inFlight: number
 }
 
-/** The page that is being read. The `first` comes without being asked for. An `outdated` one follows a horizon that has moved since. */
+/**
+ * The page that is being read. The `first` comes without being asked for. An `outdated` one follows
+ * a horizon that has moved since.
+ */
 type Reading = 'first' | 'upcoming' | 'outdated' | 'review' | 'nothing'
 
 export class Timers {
@@ -112,7 +136,10 @@ export class Timers {
   readonly #backlog: Queue = { due: [], inFlight: 0 }
   readonly #review = new TimerReview()
   #isAdvancing = false
-  /** All timers up to this one are in memory, or left to the review. Undefined before the first page. */
+  /**
+   * All timers up to this one are in memory, or left to the review. Undefined before the first
+   * page.
+   */
   #horizon: TimerEntry | undefined
   /** The disk has no timers beyond the horizon. */
   #isComplete = false
@@ -124,7 +151,10 @@ export class Timers {
     this.#init = init
   }
 
-  /** Answers the effect `storage.timers`, and comes once after the start. `last`: the disk has no more timers. */
+  /**
+   * Answers the effect `storage.timers`, and comes once after the start. `last`: the disk has no
+   * more timers.
+   */
   upcoming(entries: readonly TimerEntry[], last: boolean): void {
     const reading = this.#reading
     this.#reading = 'nothing'
@@ -149,7 +179,8 @@ export class Timers {
   /**
    * Answers the effect `timer`.
    *
-   * @param done whether onTimer has run; otherwise the object could not be read or written, or the handler could not run
+   * @param done whether onTimer has run; otherwise the object could not be read or written, or the
+   *   handler could not run
    */
   ran(key: Key, done: boolean): void {
     const alarm = this.#alarms.get(key)
@@ -189,7 +220,10 @@ export class Timers {
     return this.#init.wall() - this.#init.now()
   }
 
-  /** The wall clock was set back. Repeating timers do not wait for it to catch up (see correctForClockRollback). */
+  /**
+   * The wall clock was set back. Repeating timers do not wait for it to catch up (see
+   * correctForClockRollback).
+   */
   #makeAllDue(): void {
     for (const alarm of this.#alarms.values()) if (alarm.phase === 'waiting') this.#makeDue(alarm)
   }
@@ -245,7 +279,8 @@ export class Timers {
         this.#runOrWait(alarm, dueTimes, before)
       )
 
-    // The timer is not due after all. A time that was stored during the read takes precedence over the copy's.
+    // The timer is not due after all. A time that was stored during the read takes precedence over
+    // the copy's.
     if (typeof alarm.nextDue !== 'number') alarm.nextDue = due ?? 'none'
     this.#ended(alarm)
   }
@@ -282,7 +317,10 @@ export class Timers {
     this.#init.emit({ type: 'timer', key: alarm.key, on })
   }
 
-  /** The alarm is not in progress any more. If the object was not written meanwhile, its timer is still due, and is tried again. */
+  /**
+   * The alarm is not in progress any more. If the object was not written meanwhile, its timer is
+   * still due, and is tried again.
+   */
   #ended(alarm: Alarm): void {
     if (alarm.nextDue === 'unchanged') this.#retry(alarm)
     this.#release(alarm)
@@ -318,7 +356,10 @@ export class Timers {
     this.#review.left(this.#init.now(), kind === 'reviewed')
   }
 
-  /** Frees the alarm's slot. If its due time is unchanged, the caller has already replaced the alarm by a waiting one. */
+  /**
+   * Frees the alarm's slot. If its due time is unchanged, the caller has already replaced the alarm
+   * by a waiting one.
+   */
   #release(alarm: Alarm): void {
     const { key, nextDue } = alarm
     this.#queueOf(alarm).inFlight--
@@ -354,7 +395,10 @@ export class Timers {
     alarm.cancel = this.#dueTimes.set(at, DUE, alarm)
   }
 
-  /** Gives the object a new alarm, in place of the one that is in progress. The caller says when it is due. */
+  /**
+   * Gives the object a new alarm, in place of the one that is in progress. The caller says when it
+   * is due.
+   */
   #put({ key, due }: TimerEntry, kind: Alarm['kind'], tries = 0): Alarm {
     const replaced = this.#alarms.get(key)
     if (replaced !== undefined) this.#kinds.add(replaced.kind, -1)
@@ -415,7 +459,10 @@ export class Timers {
     return (isReady ? this.#review.pageAt : undefined) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Reads the next page of upcoming timers if few of them are in memory, or else that of the review. */
+  /**
+   * Reads the next page of upcoming timers if few of them are in memory, or else that of the
+   * review.
+   */
   #readPage(): void {
     const now = this.#init.now()
     const isNeeded = !this.#isComplete && this.#kinds.of('upcoming') < PAGE_SIZE / 2

@@ -1,12 +1,15 @@
-// Lets all homes of some keys take a step of endings.ts together. Their hash trees then differ for no longer than after a write, so neither
-// anti-entropy nor the count of copies notices. Whichever home finds a step due first proposes it, for many keys at once:
+// Lets all homes of some keys take a step of endings.ts together. Their hash trees then differ for
+// no longer than after a write, so neither anti-entropy nor the count of copies notices. Whichever
+// home finds a step due first proposes it, for many keys at once:
 //
-//   1. It asks the other homes. A home agrees if it has no copy, or has the same one and finds the step due too. For a purge, all homes must be up.
-//      For shrinking, a stand-in takes the place of one that is down.
+//   1. It asks the other homes. A home agrees if it has no copy, or has the same one and finds the
+//      step due too. For a purge, all homes must be up. For shrinking, a stand-in takes the place
+//      of one that is down.
 //   2. It checks that the same nodes are still the homes.
 //   3. It tells them which keys all have agreed to, and each takes the step.
 //
-// A copy that differs is left to anti-entropy and the next sweep. A home that misses the last message proposes the step itself later.
+// A copy that differs is left to anti-entropy and the next sweep. A home that misses the last
+// message proposes the step itself later.
 import {
   type Bits64,
   compareBits64,
@@ -58,7 +61,10 @@ export class Agreement {
 
   // ── proposing ──
 
-  /** Takes the step for those of the keys for which it is due, and all homes agree. @param done gets the keys for which this node has taken it */
+  /**
+   * Takes the step for those of the keys for which it is due, and all homes agree.
+   * @param done gets the keys for which this node has taken it
+   */
   propose(motion: Motion, keys: readonly Key[], done: (ended: Key[]) => void): void {
     collectAll<Key, Proposal>(
       keys,
@@ -107,7 +113,8 @@ export class Agreement {
     collectAll(questions, ask, () => done(proposals.filter((proposal) => !refused.has(proposal))))
   }
 
-  // A node that has become a home meanwhile has not agreed. After a long lookup, this process may have been paused, and the list may be out of date.
+  // A node that has become a home meanwhile has not agreed. After a long lookup, this process may
+  // have been paused, and the list may be out of date.
   #withSameHomes(motion: Motion, agreed: Proposal[], done: (confirmed: Proposal[]) => void): void {
     const { self, preferences, options, now } = this.#init
     const askedAt = now()

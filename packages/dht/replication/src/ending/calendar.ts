@@ -1,7 +1,9 @@
-// Knows where in the index there are copies to shrink or to purge, so that a sweep reads only those parts, and none if nothing is due.
+// Knows where in the index there are copies to shrink or to purge, so that a sweep reads only those
+// parts, and none if nothing is due.
 //
-// The key space is divided into 65,536 cells. For each cell the calendar has the earliest time at which one of its copies is due. That takes at most
-// 3 MB, however many keys there are. A copy that changes leaves its former time behind, which only causes a needless look at its cell.
+// The key space is divided into 65,536 cells. For each cell the calendar has the earliest time at
+// which one of its copies is due. That takes at most 3 MB, however many keys there are. A copy that
+// changes leaves its former time behind, which only causes a needless look at its cell.
 import { type Bits64, type IndexMark, type Millis, type Region, regionOf } from '@halley/model'
 import { shrinkDelayMs } from './endings.ts'
 
@@ -44,7 +46,10 @@ export class Calendar {
     cells.set(cell, Math.min(cells.get(cell) ?? due, due))
   }
 
-  /** Removes the cells that are due, and returns them in order. The caller adds each copy in them again, unless it has ended that copy. */
+  /**
+   * Removes the cells that are due, and returns them in order. The caller adds each copy in them
+   * again, unless it has ended that copy.
+   */
   takeDue(time: Millis): { readonly n: number; readonly cells: Uint32Array }[] {
     return [...this.#due].map(([n, cells]) => {
       const taken: Region[] = []

@@ -1,11 +1,15 @@
-// The time by which expired data is destroyed. A clock that is ahead by mistake must not destroy values that are alive.
+// The time by which expired data is destroyed. A clock that is ahead by mistake must not destroy
+// values that are alive.
 //
-// If the node has peers, it goes by the time that they confirm. Without peers, it cannot tell a wrong clock from a restart or a sleep. So such a leap
-// of its clock does not count, until a peer confirms it or the grace time has passed. A leap that it sees the peers make too may come from a common
-// source, such as their host. That one does not count for the grace time either.
+// If the node has peers, it goes by the time that they confirm. Without peers, it cannot tell a
+// wrong clock from a restart or a sleep. So such a leap of its clock does not count, until a peer
+// confirms it or the grace time has passed. A leap that it sees the peers make too may come from a
+// common source, such as their host. That one does not count for the grace time either.
 import { CLOCK_SKEW_MS, type Millis } from '@halley/model'
 
-/** The wall clock has moved by `ms` more than this node can account for, and has arrived at `to`. */
+/**
+ * The wall clock has moved by `ms` more than this node can account for, and has arrived at `to`.
+ */
 interface Leap {
   readonly to: Millis
   readonly ms: Millis
@@ -31,7 +35,10 @@ export interface CautiousClockInit {
   readonly wall: () => Millis
 }
 
-/** The grace time is divided into this many periods. All leaps in one period count as one, which bounds their number. */
+/**
+ * The grace time is divided into this many periods. All leaps in one period count as one, which
+ * bounds their number.
+ */
 const PERIODS = 16
 
 const NO_LEAPS: readonly Leap[] = []
@@ -57,7 +64,10 @@ export class CautiousClock {
     return this.#init.confirmedTime() ?? this.#init.wall()
   }
 
-  /** The time that has certainly been reached, if this node's clock was right at `since`, and the peers' clocks are. */
+  /**
+   * The time that has certainly been reached, if this node's clock was right at `since`, and the
+   * peers' clocks are.
+   */
   certainTime(since: Millis): Millis {
     const { confirmedTime, wall } = this.#init
     this.check()
@@ -69,7 +79,10 @@ export class CautiousClock {
     return sumSince(this.#shared, since)
   }
 
-  /** Whether `toStore` should be called, because the next start would forget a leap, or take the time since the last call for one. */
+  /**
+   * Whether `toStore` should be called, because the next start would forget a leap, or take the
+   * time since the last call for one.
+   */
   get isStoreDue(): boolean {
     const { confirmedTime, now } = this.#init
     return (
@@ -95,7 +108,8 @@ export class CautiousClock {
         : now() + this.#offset
     this.#offset = wall - now()
     const confirmed = confirmedTime()
-    // What the peers have said of this clock replaces all guesses, and still holds when they are gone.
+    // What the peers have said of this clock replaces all guesses, and still holds when they are
+    // gone.
     if (confirmed !== undefined) this.#leaps = NO_LEAPS
     this.#leaps = this.#updated(this.#leaps, {
       to: wall,
@@ -108,7 +122,10 @@ export class CautiousClock {
     if (ms > 0) this.#isSharedStored = false
   }
 
-  /** Adds the latest move of the clock if it is a leap, and drops the leaps that are old or have been undone. */
+  /**
+   * Adds the latest move of the clock if it is a leap, and drops the leaps that are old or have
+   * been undone.
+   */
   #updated(leaps: readonly Leap[], { to: wall, ms }: Leap): readonly Leap[] {
     const { graceMs } = this.#init
     const counts = ({ to }: Leap): boolean => wall - graceMs < to && to <= wall + CLOCK_SKEW_MS

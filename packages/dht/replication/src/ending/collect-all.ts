@@ -1,6 +1,10 @@
-// Runs an operation with a callback on many items, as `Promise.all` would if the cores had promises.
+// Runs an operation with a callback on many items, as `Promise.all` would if the cores had
+// promises.
 
-/** Starts `work` on all items at once. `done` gets the results in the order of the items, without those that are undefined. */
+/**
+ * Starts `work` on all items at once. `done` gets the results in the order of the items, without
+ * those that are undefined.
+ */
 export function collectAll<Item, Result>(
   items: readonly Item[],
   work: (item: Item, done: (result?: Result) => void, at: number) => void,

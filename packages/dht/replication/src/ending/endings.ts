@@ -1,10 +1,12 @@
-// The two steps that end a record's life: decides which is due for a copy, and takes it. sweep.ts finds the copies, and agreement.ts asks the other homes.
+// The two steps that end a record's life: decides which is due for a copy, and takes it. sweep.ts
+// finds the copies, and agreement.ts asks the other homes.
 //
 //   expires ──five minutes──► shrinks to a tombstone ──┐
 //   is deleted ────────────────────────────────────────┴──the grace time (replica/grace.ts)──► is purged
 //
-// Most values shrink at each node by itself, because that changes no digest. A purge needs the agreement of all homes, or one that has missed the
-// deletion would bring the object back. So does a version that a concurrent renewal could revive (model/src/record/expiry.ts).
+// Most values shrink at each node by itself, because that changes no digest. A purge needs the
+// agreement of all homes, or one that has missed the deletion would bring the object back. So does
+// a version that a concurrent renewal could revive (model/src/record/expiry.ts).
 import {
   CLOCK_SKEW_MS,
   creationTimeOf,
@@ -42,7 +44,10 @@ export interface Ending {
   readonly shrunk?: ObjectRecord
 }
 
-/** How long an expired value stays whole. Other clocks may be behind, and a renewal may still be in flight. */
+/**
+ * How long an expired value stays whole. Other clocks may be behind, and a renewal may still be in
+ * flight.
+ */
 export function shrinkDelayMs(graceMs: Millis): Millis {
   return Math.min(5 * CLOCK_SKEW_MS, graceMs / 2)
 }
@@ -81,7 +86,10 @@ export class Endings {
     return this.#mayPurge(key, record, skewMs) ? { key, record } : undefined
   }
 
-  /** @param done is told whether the step was taken. It is not if the copy has changed, or the disk refuses. */
+  /**
+   * @param done is told whether the step was taken. It is not if the copy has changed, or the disk
+   *   refuses.
+   */
   take({ key, record, shrunk }: Ending, done: (isTaken: boolean) => void): void {
     const { replica, counts } = this.#init
     const stored = (): void => {
@@ -101,15 +109,17 @@ export class Endings {
   ): Ending | undefined {
     const { options, contacts } = this.#init
     const expiry = firstExpiry(record)
-    // Nothing is left to shrink. A stored index may list a tombstone like an expired value. Storing it again
-    // corrects that.
+    // Nothing is left to shrink. A stored index may list a tombstone like an expired value. Storing
+    // it again corrects that.
     if (expiry === undefined) return { key, record, shrunk: { ...record } }
     const delayMs = shrinkDelayMs(options.graceMs)
     const expiredBy = this.#certainTime(record) + skewMs - delayMs
     if (expiry > expiredBy) return undefined
-    // Any node that had a copy may hold a renewal, and needs a while after its return to hand that over.
+    // Any node that had a copy may hold a renewal, and needs a while after its return to hand that
+    // over.
     const since = revivableSince(record, expiredBy)
-    // A home that is younger than the object may never have met that node, so it leaves the proposal to an older one.
+    // A home that is younger than the object may never have met that node, so it leaves the
+    // proposal to an older one.
     const isWitness = (one: Sibling): boolean =>
       contacts.knowsLossesSince(creationTimeOf(one) ?? one.writtenAt)
     if (since !== undefined && !isProposed && !record.siblings.every(isWitness)) return undefined
@@ -119,7 +129,10 @@ export class Endings {
     return undefined
   }
 
-  /** A node that shares no keys with this one any more may be back without this one ever hearing from it. The answer to an empty comparison tells. */
+  /**
+   * A node that shares no keys with this one any more may be back without this one ever hearing
+   * from it. The answer to an empty comparison tells.
+   */
   #probeLostNodes(since: Millis): void {
     const { contacts, options, n, now } = this.#init
     if (now() < this.#probedAt + options.reclaimEveryMs / 2) return
@@ -139,7 +152,10 @@ export class Endings {
     )
   }
 
-  /** A node that is all by itself measures a lifetime from its write. One that has lost its peers may have written a time that their clocks have set. */
+  /**
+   * A node that is all by itself measures a lifetime from its write. One that has lost its peers
+   * may have written a time that their clocks have set.
+   */
   #certainTime({ siblings }: ObjectRecord): Millis {
     const { clock, contacts } = this.#init
     const writtenAt = Math.min(...siblings.map(({ writtenAt }) => writtenAt))

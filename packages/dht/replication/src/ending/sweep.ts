@@ -1,7 +1,9 @@
-// Periodically shrinks and purges the copies that are due (endings.ts). It lists the cells that the calendar names, and works through their due copies
-// in batches, one at a time. A copy that cannot proceed goes back into the calendar, and holds up no other.
+// Periodically shrinks and purges the copies that are due (endings.ts). It lists the cells that the
+// calendar names, and works through their due copies in batches, one at a time. A copy that cannot
+// proceed goes back into the calendar, and holds up no other.
 //
-// A sweep yields to requests, unless the next one is already due. Otherwise a node that is always busy would fill up with expired values.
+// A sweep yields to requests, unless the next one is already due. Otherwise a node that is always
+// busy would fill up with expired values.
 import type { Deadline, IndexEntry, Key, Millis, NodeId } from '@halley/model'
 import type { Listing } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'
@@ -47,7 +49,10 @@ export class Sweep {
     this.#init = init
   }
 
-  /** A new home accepts no tombstones that may be purged, and would seem to lack them until they are. */
+  /**
+   * A new home accepts no tombstones that may be purged, and would seem to lack them until they
+   * are.
+   */
   rangesChanged(): void {
     const { now, options, prng } = this.#init
     const at = now() + jittered(options.reclaimEveryMs * EARLY_SHARE, prng)

@@ -1,28 +1,36 @@
-// Hinted handoff (Dynamo, section 4.6). When one of a key's replicas (its homes) is down, another node, a fallback, keeps the copy with a
-// hint that names that home. This file delivers such copies: it reads each one, sends it to its home, and drops the hint once the copy is
-// durable there.
+// Hinted handoff (Dynamo, section 4.6). When one of a key's replicas (its homes) is down, another
+// node, a fallback, keeps the copy with a hint that names that home. This file delivers such
+// copies: it reads each one, sends it to its home, and drops the hint once the copy is durable
+// there.
 //
 //   kept ──► the home is up ──► sent ──► durable there ──► the hint is dropped
 //     ▲                          └──► refused, lost ──┐
 //     └──────────── again after handoffRetryMs ◄──────┘
 //
-// After a refusal, the home's other copies continue at once. After a failure that concerns them all, such as BUSY, they wait too.
+// After a refusal, the home's other copies continue at once. After a failure that concerns them
+// all, such as BUSY, they wait too.
 //
-// After the handoff the copy itself stays here as a leftover, until it is garbage-collected (repair/leftovers.ts).
+// After the handoff the copy itself stays here as a leftover, until it is garbage-collected
+// (repair/leftovers.ts).
 //
-// Homes that never come back. Once the overlay no longer counts such a node among the key's homes, the copy goes to the current homes.
-// Otherwise it would stay where no reader looks. The same happens if the node is back, but refuses the copy as that of a former home.
+// Homes that never come back. Once the overlay no longer counts such a node among the key's homes,
+// the copy goes to the current homes. Otherwise it would stay where no reader looks. The same
+// happens if the node is back, but refuses the copy as that of a former home.
 //
-// Copies older than the grace time, for which tombstones are kept. The object may have been deleted and its tombstone purged, so a handoff
-// could bring it back. The hint is dropped instead, and the homes are asked what they know before they get the copy (repair/vouching.ts).
-// The exception is a copy with a hint for every home. As far as this node knows, no home ever received it. It may be the only copy, so it is handed over. The
-// coordinator's copy gets these hints at once if the write reached no other home. Any other copy gets them at half the grace time, if all its homes are down
+// Copies older than the grace time, for which tombstones are kept. The object may have been deleted
+// and its tombstone purged, so a handoff could bring it back. The hint is dropped instead, and the
+// homes are asked what they know before they get the copy (repair/vouching.ts). The exception is a
+// copy with a hint for every home. As far as this node knows, no home ever received it. It may be
+// the only copy, so it is handed over. The coordinator's copy gets these hints at once if the write
+// reached no other home. Any other copy gets them at half the grace time, if all its homes are down
 // while this node hears from other nodes: it was probably written on this side of a long partition.
 //
-// No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored, and the coordinator asks the next
-// fallback. If none is left, the coordinator keeps a hinted copy itself. If it has no room either, there is no hint: the write
-// counts the copies that it got, and the home gets its own through anti-entropy (repair/exchanges.ts). A coordinator
-// that is not a home and has no room stands in for no home, so its copy is a leftover that the write does not count.
+// No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored,
+// and the coordinator asks the next fallback. If none is left, the coordinator keeps a hinted copy
+// itself. If it has no room either, there is no hint: the write counts the copies that it got, and
+// the home gets its own through anti-entropy (repair/exchanges.ts). A coordinator that is not a
+// home and has no room stands in for no home, so its copy is a leftover that the write does not
+// count.
 import {
   type Deadline,
   Deadlines,
@@ -58,7 +66,10 @@ export interface HintsState {
   }
   /** The homes with the most copies, MAX_SHOWN of them. */
   readonly kept: readonly (Omit<HomeHints, 'since'> & {
-    /** How long the oldest has been kept, in milliseconds; or how long this node has been running, if that is less. */
+    /**
+     * How long the oldest has been kept, in milliseconds; or how long this node has been running,
+     * if that is less.
+     */
     readonly oldestMs: number
     /** Whether this node considers the home up. */
     readonly up: boolean
@@ -75,7 +86,10 @@ const KEYS_TO_CHECK = 1_024
 /** The counter for the reason why a hint was dropped. */
 type HintEnd = 'hintsDelivered' | 'hintsRehomed' | 'hintsGivenUp'
 
-/** What has stopped a delivery: something about this copy, or something that the home's other copies would meet, too. */
+/**
+ * What has stopped a delivery: something about this copy, or something that the home's other copies
+ * would meet, too.
+ */
 type Obstacle = 'copy' | 'home'
 
 export class Handoff {
@@ -85,7 +99,10 @@ export class Handoff {
   /** For each home with hints: when to try again. */
   readonly #retries = new Deadlines<NodeId>()
   readonly #retryAt = new Map<NodeId, Millis>()
-  /** Deliveries that wait for the throttle. Each takes a place there in `advance`, and must free it by one `throttle.ended()`, however it ends. */
+  /**
+   * Deliveries that wait for the throttle. Each takes a place there in `advance`, and must free it
+   * by one `throttle.ended()`, however it ends.
+   */
   readonly #waiting: (() => void)[] = []
   readonly #toCheck = new LruMap<Key, true>(KEYS_TO_CHECK)
 
@@ -94,15 +111,19 @@ export class Handoff {
     this.hints = new Hints(init.options)
   }
 
-  /** A copy is durable here, with a hint for `home`. It is handed over at once if the home is up after all. */
+  /**
+   * A copy is durable here, with a hint for `home`. It is handed over at once if the home is up
+   * after all.
+   */
   keep(home: NodeId, key: Key): void {
     this.#add(home, key)
     if (!this.#init.isDown(home)) this.homeIsUp(home)
   }
 
   /**
-   * Gives this node's copy a hint for a home that has not received it. If there is no room for the hint, or the disk refuses it, the copy
-   * is still here, and a read or an exchange brings it to its home.
+   * Gives this node's copy a hint for a home that has not received it. If there is no room for the
+   * hint, or the disk refuses it, the copy is still here, and a read or an exchange brings it to
+   * its home.
    */
   keepForUnserved(home: NodeId, key: Key): void {
     if (!this.hasRoom(home, key)) return
@@ -147,8 +168,9 @@ export class Handoff {
   }
 
   /**
-   * Whether the kept copy has to be compared with those of all homes: since this was last asked, a home has refused to take it from this node
-   * (../replica/senders.ts), or it was found to have waited for half the grace time.
+   * Whether the kept copy has to be compared with those of all homes: since this was last asked, a
+   * home has refused to take it from this node (../replica/senders.ts), or it was found to have
+   * waited for half the grace time.
    */
   needsCheck(key: Key): boolean {
     return this.#toCheck.take(key) === true
@@ -169,7 +191,10 @@ export class Handoff {
     return { code: 'BUSY', message, details: { used: this.hints.size, allowed: hintsAtMost } }
   }
 
-  /** @param isDown given by the caller, because `HandoffInit.isDown` would report each home that is down as missed */
+  /**
+   * @param isDown given by the caller, because `HandoffInit.isDown` would report each home that is
+   *   down as missed
+   */
   state(isDown: (node: NodeId) => boolean): HintsState {
     const { options, now } = this.#init
     const all = this.hints.all().sort((a, b) => b.copies - a.copies)
@@ -201,7 +226,9 @@ export class Handoff {
     this.#retries.set(at, 'hand off again', home)
   }
 
-  /** While the home is down, copies of keys that it is no longer a home of go to the current homes. */
+  /**
+   * While the home is down, copies of keys that it is no longer a home of go to the current homes.
+   */
   #sendNext(home: NodeId, withRefused = true): void {
     if (!this.#init.isDown(home)) return this.homeIsUp(home, withRefused)
     const now = this.#init.now()
@@ -210,12 +237,16 @@ export class Handoff {
     this.advance()
   }
 
-  /** Sends the copy to the key's current homes if the hinted node is no longer one of them. Otherwise the hint stays for the next attempt. */
+  /**
+   * Sends the copy to the key's current homes if the hinted node is no longer one of them.
+   * Otherwise the hint stays for the next attempt.
+   */
   #rehome(delivery: Delivery, now: Millis): void {
     const { preferences, options, self, isDown } = this.#init
     preferences.find(delivery.key, now, (list) =>
       this.#read(delivery, (record) => {
-        // A node that knows no other is probably cut off. Its hints are the only record that the copy was never delivered.
+        // A node that knows no other is probably cut off. Its hints are the only record that the
+        // copy was never delivered.
         const isAlone = list.every((node) => node === self)
         const homes = isAlone
           ? [delivery.home]
@@ -242,7 +273,10 @@ export class Handoff {
     return isAgeing(record, options.graceMs, wall()) && hearsOthers() && homes.every(isDown)
   }
 
-  /** Reads the kept copy. One that is older than the grace time is given up, unless it is kept for every home. */
+  /**
+   * Reads the kept copy. One that is older than the grace time is given up, unless it is kept for
+   * every home.
+   */
   #read(delivery: Delivery, handOver: (record: ObjectRecord) => void): void {
     const { options, now, wall, preferences, self, replica } = this.#init
     const { key } = delivery
@@ -268,7 +302,10 @@ export class Handoff {
     })
   }
 
-  /** The hint is dropped once all recipients have the copy. If any of them fails, it is tried again later. */
+  /**
+   * The hint is dropped once all recipients have the copy. If any of them fails, it is tried again
+   * later.
+   */
   #send(
     recipients: readonly NodeId[],
     delivery: Delivery,
@@ -294,10 +331,12 @@ export class Handoff {
         failed: (failure) => {
           const isRefused = failure?.code === 'NOT_A_HOME'
           if (isRefused) this.#toCheck.set(key, true)
-          // If the copy goes to its current homes, one that is silent may not be needed for the next copy.
+          // If the copy goes to its current homes, one that is silent may not be needed for the
+          // next copy.
           const concernsAll =
             failure === undefined ? reason === 'hintsDelivered' : failure.code === 'BUSY'
-          // The hinted home was the only recipient. `#rehome` takes the delivery over, with its place in the throttle.
+          // The hinted home was the only recipient. `#rehome` takes the delivery over, with its
+          // place in the throttle.
           if (isRefused && reason === 'hintsDelivered') this.#rehome(delivery, this.#init.now())
           else answered(concernsAll ? 'home' : 'copy')
         }

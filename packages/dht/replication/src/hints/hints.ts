@@ -1,10 +1,12 @@
-// The table of hints: which copies this node keeps for a key's replicas (homes) that were down, and which of them are being sent. A hint
-// says: "this copy is kept for that home" (hinted handoff: Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the
-// copies.
+// The table of hints: which copies this node keeps for a key's replicas (homes) that were down, and
+// which of them are being sent. A hint says: "this copy is kept for that home" (hinted handoff:
+// Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the copies.
 //
-// The number of hints is limited, in total and for each home. So a home that never comes back cannot crowd out the others.
+// The number of hints is limited, in total and for each home. So a home that never comes back
+// cannot crowd out the others.
 //
-// A copy that was refused is set aside, and sent again only after the others. So copies that a home will not take hold up no others.
+// A copy that was refused is set aside, and sent again only after the others. So copies that a home
+// will not take hold up no others.
 import type { Key, Millis, NodeId } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
 
@@ -12,7 +14,10 @@ import type { ReplicationOptions } from '../options.ts'
 export interface Delivery {
   readonly home: NodeId
   readonly key: Key
-  /** Numbers the attempts, so that a late answer to an earlier one is not mistaken for an answer to this one. */
+  /**
+   * Numbers the attempts, so that a late answer to an earlier one is not mistaken for an answer to
+   * this one.
+   */
   readonly attempt: number
 }
 
@@ -62,7 +67,10 @@ export class Hints {
     return isNew
   }
 
-  /** Whether a copy of this key may be kept for `home`. It always may if an older copy of the key is kept already. */
+  /**
+   * Whether a copy of this key may be kept for `home`. It always may if an older copy of the key is
+   * kept already.
+   */
   hasRoom(home: NodeId, key: Key): boolean {
     const keys = this.#waiting.get(home)
     if (keys?.has(key)) return true
@@ -123,7 +131,10 @@ export class Hints {
     return deliveries
   }
 
-  /** The copy is durable at its home. Returns whether the hint was dropped: it stays if a newer copy has to follow. */
+  /**
+   * The copy is durable at its home. Returns whether the hint was dropped: it stays if a newer copy
+   * has to follow.
+   */
   delivered({ home, key, attempt }: Delivery): boolean {
     const sent = this.#endAttempt(home, key, attempt)
     if (sent === undefined || sent.isOutdated) return false
@@ -137,7 +148,10 @@ export class Hints {
     return true
   }
 
-  /** The copy did not arrive. Its hint stays, at the back of that home's queue. @param isRefused the copy is set aside */
+  /**
+   * The copy did not arrive. Its hint stays, at the back of that home's queue.
+   * @param isRefused the copy is set aside
+   */
   failed({ home, key, attempt }: Delivery, isRefused = false): void {
     if (this.#endAttempt(home, key, attempt) === undefined) return
     const ready = this.#ready.get(home)

@@ -1,13 +1,16 @@
-// Extra copies: copies of an object at nodes that its handlers name, besides those at its N regular replicas (homes). Each is kept under a
-// lease, a promise for a limited time. This file requests the leases; leases.ts grants them. The named nodes can also be asked to answer
-// from their own copies.
+// Extra copies: copies of an object at nodes that its handlers name, besides those at its N regular
+// replicas (homes). Each is kept under a lease, a promise for a limited time. This file requests
+// the leases; leases.ts grants them. The named nodes can also be asked to answer from their own
+// copies.
 //
-//   give     asks each node for a lease. The answer has a digest of the node's copy (model/record/digests.ts).
+//   give     asks each node for a lease. The answer has a digest of the node's copy
+//            (model/record/digests.ts).
 //   spread   once the object's event is durable: sends the object to the nodes whose copy differs
 //   place    both at once, for nodes that the object has chosen with selectReplicas
 //
-// Only this node remembers who granted a lease, until it expires. A deletion that this node coordinates reaches those nodes at once. If
-// another node coordinates the deletion, or the list is lost, their copies are dropped when the leases expire.
+// Only this node remembers who granted a lease, until it expires. A deletion that this node
+// coordinates reaches those nodes at once. If another node coordinates the deletion, or the list is
+// lost, their copies are dropped when the leases expire.
 import {
   type Caller,
   type ClientRequest,
@@ -27,7 +30,10 @@ import {
 } from '@halley/model'
 import type { Parts } from '../parts.ts'
 
-/** A node's answer to a request to keep a copy. Without a failure it keeps one, as a home or under a lease. */
+/**
+ * A node's answer to a request to keep a copy. Without a failure it keeps one, as a home or under a
+ * lease.
+ */
 export interface LeaseAnswer {
   readonly node: NodeId
   readonly failure?: Failure
@@ -51,7 +57,10 @@ export class ExtraCopies {
     this.#init = init
   }
 
-  /** Asks another node to answer from its own copy. A silent node times out before the calling handler does. */
+  /**
+   * Asks another node to answer from its own copy. A silent node times out before the calling
+   * handler does.
+   */
   ask(
     node: NodeId,
     request: ClientRequest,
@@ -106,8 +115,8 @@ export class ExtraCopies {
   }
 
   /**
-   * The event that gave copies to these nodes is over. The object is sent to those whose copies differ. A deletion is sent to all
-   * nodes that are known to hold a copy.
+   * The event that gave copies to these nodes is over. The object is sent to those whose copies
+   * differ. A deletion is sent to all nodes that are known to hold a copy.
    *
    * @param sent gets the number of bytes sent to all of them together
    */
@@ -138,8 +147,8 @@ export class ExtraCopies {
   }
 
   /**
-   * The object has chosen these nodes. Those whose leases are less than half over are not asked again, so choosing the same nodes again
-   * usually sends no message.
+   * The object has chosen these nodes. Those whose leases are less than half over are not asked
+   * again, so choosing the same nodes again usually sends no message.
    *
    * @param sent gets the number of bytes sent to all of them together
    */
@@ -151,7 +160,10 @@ export class ExtraCopies {
     this.give(key, toRenew, () => this.spread(key, nodes, sent), true)
   }
 
-  /** A version made here is durable. If it is a deletion, all nodes that are known to hold a copy are told. */
+  /**
+   * A version made here is durable. If it is a deletion, all nodes that are known to hold a copy
+   * are told.
+   */
   stored(key: Key, { siblings }: ObjectRecord): void {
     const isDeleted = siblings.length > 0 && siblings.every(({ kind }) => kind === 'tombstone')
     if (isDeleted) this.spread(key, [], () => {})

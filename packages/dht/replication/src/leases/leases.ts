@@ -1,20 +1,25 @@
-// Grants leases on extra copies: copies that this node keeps because the object's handlers chose it, although it is not one of the object's
-// N regular replicas (homes). extra-copies.ts requests them. When a lease expires, its copy becomes a leftover, which is garbage-collected
-// (repair/leftovers.ts). Otherwise a leased copy is a normal copy: writes are merged into it, and reads are answered from it.
+// Grants leases on extra copies: copies that this node keeps because the object's handlers chose
+// it, although it is not one of the object's N regular replicas (homes). extra-copies.ts requests
+// them. When a lease expires, its copy becomes a leftover, which is garbage-collected
+// (repair/leftovers.ts). Otherwise a leased copy is a normal copy: writes are merged into it, and
+// reads are answered from it.
 //
 //   asked ──► leased ──► asked again ──► … ──► leaseMs without renewal ──► a leftover
 //               └──► its copy exceeds the limit: at once
 //
-// The copy of a deleted object is dropped as well. If the object is put again meanwhile, the lease holds for the new copy.
+// The copy of a deleted object is dropped as well. If the object is put again meanwhile, the lease
+// holds for the new copy.
 //
-// Leases are kept in memory only, so that a renewal costs no disk write. After a restart a copy may therefore be dropped early, until the
-// next renewal brings it back. That is safe, because the homes have the object. If a leased copy has versions that the requester lacks,
-// they are sent to the homes, as with a leftover, but the copy stays.
+// Leases are kept in memory only, so that a renewal costs no disk write. After a restart a copy may
+// therefore be dropped early, until the next renewal brings it back. That is safe, because the
+// homes have the object. If a leased copy has versions that the requester lacks, they are sent to
+// the homes, as with a leftover, but the copy stays.
 //
-// In a new network, nodes that do not know their neighbours yet may consider themselves homes, and copy the object from a node with a
-// lease. Their copies become leftovers, too.
+// In a new network, nodes that do not know their neighbours yet may consider themselves homes, and
+// copy the object from a node with a lease. Their copies become leftovers, too.
 //
-// A requester does not prove that it acts for the object. So leases are limited in duration, number and bytes, and in number per requester.
+// A requester does not prove that it acts for the object. So leases are limited in duration, number
+// and bytes, and in number per requester.
 import {
   CountMap,
   type Failure,
@@ -30,7 +35,9 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationOptions } from '../options.ts'
 
 export interface LeasesInit {
-  /** Whether this node is leaving, or is a visiting node: no lease holds then, and none is granted. */
+  /**
+   * Whether this node is leaving, or is a visiting node: no lease holds then, and none is granted.
+   */
   readonly isClosed: () => boolean
   readonly options: ReplicationOptions
   readonly counts: ReplicationCounts
@@ -43,7 +50,10 @@ interface Lease {
   readonly caller: NodeId
   readonly until: Millis
   readonly bytes: number
-  /** The copy has versions that the requester lacked when it last sent the object, and not all homes have confirmed them since. */
+  /**
+   * The copy has versions that the requester lacked when it last sent the object, and not all homes
+   * have confirmed them since.
+   */
   readonly isAhead: boolean
   /** The copy is that of a deleted or expired object. */
   readonly isDead: boolean
@@ -110,7 +120,10 @@ export class Leases {
     )
   }
 
-  /** Whether the copy may know something that no home does. Then the homes are asked, although the copy stays. */
+  /**
+   * Whether the copy may know something that no home does. Then the homes are asked, although the
+   * copy stays.
+   */
   isAhead(key: Key): boolean {
     return this.#leases.get(key)?.isAhead === true
   }

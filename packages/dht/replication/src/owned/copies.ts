@@ -1,11 +1,13 @@
-// Verifies the records of owned keys, whose entries are signed by their authors, where they enter this node. There are two such places, and
-// every path leads through one of them:
+// Verifies the records of owned keys, whose entries are signed by their authors, where they enter
+// this node. There are two such places, and every path leads through one of them:
 //
-//   replica/replica.ts   a write to the local copy: from a coordinator, a hint, read repair, anti-entropy, an import
+//   replica/replica.ts   a write to the local copy: from a coordinator, a hint, read repair,
+//                        anti-entropy, an import
 //   rpc.ts               another node's answer to a read
 //
-// A write never merges version vectors, which anybody could forge. Its entries are joined with those of the copy (verifier.ts), and the
-// result replaces the copy. A join may wait for a validator, so each key has one join at a time. Writes that arrive meanwhile share the next.
+// A write never merges version vectors, which anybody could forge. Its entries are joined with
+// those of the copy (verifier.ts), and the result replaces the copy. A join may wait for a
+// validator, so each key has one join at a time. Writes that arrive meanwhile share the next.
 import {
   type Failure,
   type Key,
@@ -77,7 +79,10 @@ export class OwnedCopies implements OwnedRecords {
     this.#replica.read(key, { onCopy, refused })
   }
 
-  /** The entries that a record offers to the copy. A record from this node itself may have several versions, read from the homes, which are joined first. */
+  /**
+   * The entries that a record offers to the copy. A record from this node itself may have several
+   * versions, read from the homes, which are joined first.
+   */
   *#offerOf(
     key: Key,
     record: ObjectRecord,
@@ -115,8 +120,9 @@ export class OwnedCopies implements OwnedRecords {
     this.#replica.read(key, { onCopy, refused })
   }
 
-  // Superseded and revoked entries are left out, but the write is acknowledged: the copy has what replaces them. An honest node that is
-  // behind sends such entries too, and would otherwise keep trying. Only a lack of room fails the write, after the rest is stored.
+  // Superseded and revoked entries are left out, but the write is acknowledged: the copy has what
+  // replaces them. An honest node that is behind sends such entries too, and would otherwise keep
+  // trying. Only a lack of room fails the write, after the rest is stored.
   #store(
     key: Key,
     { entries, refusals: leftOut, change, writer }: Write,
@@ -132,7 +138,8 @@ export class OwnedCopies implements OwnedRecords {
       ...lost.map(({ signature }) => joined.dropped.get(signature) ?? SUPERSEDED)
     ]
     const full = all.find(({ code }) => code === 'RECORD_FULL')
-    // The gravest reason is logged. Superseded entries are worth that only if the record has brought nothing new.
+    // The gravest reason is logged. Superseded entries are worth that only if the record has
+    // brought nothing new.
     const refusal =
       full ?? all.find((one) => one !== SUPERSEDED) ?? (isUnchanged ? all[0] : undefined)
     if (refusal !== undefined && from !== undefined) this.#verifier.report(key, from, refusal)

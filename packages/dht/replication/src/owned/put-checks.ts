@@ -1,9 +1,11 @@
-// Checks a put to an owned key, whose entries are signed by their authors (verifier.ts). The client's node runs these cheap
-// checks before it spends a signature check or a validator on the put. A guest is an author whom the owner has not listed as a writer.
+// Checks a put to an owned key, whose entries are signed by their authors (verifier.ts). The
+// client's node runs these cheap checks before it spends a signature check or a validator on the
+// put. A guest is an author whom the owner has not listed as a writer.
 //
-// Some limits hold only here: the number of guests' entries in one put, weak keys and signatures, padding, and `guestBytes`.
-// The key's replicas (homes) must not apply them, or their copies would differ for ever: which of a guest's
-// entries exceeds its share depends on the order of arrival, and stored records may exceed these limits.
+// Some limits hold only here: the number of guests' entries in one put, weak keys and signatures,
+// padding, and `guestBytes`. The key's replicas (homes) must not apply them, or their copies would
+// differ for ever: which of a guest's entries exceeds its share depends on the order of arrival,
+// and stored records may exceed these limits.
 import {
   boxedFromJson,
   type Failure,
@@ -37,8 +39,8 @@ export function notAWriter({ author }: SignedEntry): Failure {
 }
 
 /**
- * Why the put cannot be stored as a whole, even if it is authentic. Rules among its entries are believed here. Forging them gains nothing, because their
- * signature is checked next.
+ * Why the put cannot be stored as a whole, even if it is authentic. Rules among its entries are
+ * believed here. Forging them gains nothing, because their signature is checked next.
  * @param held the entries that the key has
  */
 export function refusalOfPut(
@@ -53,7 +55,8 @@ export function refusalOfPut(
   const rules = held.rulesWith(put)
   const standing = (entry: SignedEntry, seq = entry.seq) =>
     standingOf(signedKey(key), rules, { ...entry, seq })
-  // An author whose clock is behind has to sign again, or the entry would count as one from before its present rights.
+  // An author whose clock is behind has to sign again, or the entry would count as one from before
+  // its present rights.
   if (put.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY)))
     return SUPERSEDED
   const stranger = put.find((entry) => standing(entry) === 'stranger')
@@ -67,7 +70,8 @@ export function refusalOfPut(
 }
 
 /**
- * Whether the put exceeds the key's room, or a guest's share of it. A guest that is over its share may still shrink its entries.
+ * Whether the put exceeds the key's room, or a guest's share of it. A guest that is over its share
+ * may still shrink its entries.
  * @param others entries that take their room before the put
  */
 export function refusalForRoom(
@@ -106,8 +110,9 @@ export function refusalForRoom(
 const PADDING = { factor: 2, bytes: 256 }
 
 /**
- * A validator sees a value, but its text is stored. Whitespace, repeated properties or trailing zeros can make that a thousand times as
- * long. Escapes count as one character, because many libraries write them for all text that is not ASCII.
+ * A validator sees a value, but its text is stored. Whitespace, repeated properties or trailing
+ * zeros can make that a thousand times as long. Escapes count as one character, because many
+ * libraries write them for all text that is not ASCII.
  */
 function isPadded({ kind, body }: SignedEntry): boolean {
   if (kind !== 'value' || body.length <= PADDING.bytes) return false

@@ -1,11 +1,13 @@
-// The gets and puts of owned keys, whose entries are signed by their authors (verifier.ts). The client's node serves them itself: signed
-// entries need no coordinator to number them, and a coordinator would be one more node to trust.
+// The gets and puts of owned keys, whose entries are signed by their authors (verifier.ts). The
+// client's node serves them itself: signed entries need no coordinator to number them, and a
+// coordinator would be one more node to trust.
 //
 //   get   read a quorum, verifying each answer ──► join ──► answer
 //   put   read a quorum, for the rules ──► admit ──► verify ──► join ──► write the changes to the homes ──► answer with the joined entries
 //
-// A key's record is a set of entries, one of which holds the owner's rules on who may write. A join merges such sets: it takes the later rules, and keeps
-// the latest permitted entry of each author and name. A put is idempotent, so it needs neither permission nor a memory of answers.
+// A key's record is a set of entries, one of which holds the owner's rules on who may write. A join
+// merges such sets: it takes the later rules, and keeps the latest permitted entry of each author
+// and name. A put is idempotent, so it needs neither permission nor a memory of answers.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -40,7 +42,10 @@ export interface OwnedRequestsInit extends WriteParts {
 type Answer = (response: ClientResponse) => void
 type ReadEffect = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
-/** A put in flight. Its read may miss concurrent puts, and each of them would find the same room free. */
+/**
+ * A put in flight. Its read may miss concurrent puts, and each of them would find the same room
+ * free.
+ */
 interface Put {
   /** The put's own entries, once it writes them. */
   written: readonly SignedEntry[]
@@ -58,7 +63,10 @@ export class OwnedRequests {
   readonly #init: OwnedRequestsInit
   readonly #reads = new TransitMap<number, (effect: ReadEffect) => void>()
   readonly #puts = new TransitMap<Key, Set<Put>>()
-  /** Identifies a quorum read. These ids count down, so that they never collide with those of the objects core, which count up from 1. */
+  /**
+   * Identifies a quorum read. These ids count down, so that they never collide with those of the
+   * objects core, which count up from 1.
+   */
   #nextTurn = -1
 
   constructor(init: OwnedRequestsInit) {
@@ -70,7 +78,8 @@ export class OwnedRequests {
     const { op: _, key, ...terms } = request
     const hasOnly = (...names: string[]): boolean =>
       Object.keys(terms).every((name) => names.includes(name))
-    // A lying node can answer quickly with an old version. So a watcher's get, which follows the report of a newer one, waits for all homes.
+    // A lying node can answer quickly with an old version. So a watcher's get, which follows the
+    // report of a newer one, waits for all homes.
     const everyone = Object.keys(terms).length > 0
     if (request.op === 'get' && hasOnly('everyHome', 'watching'))
       this.#get(key, everyone, from, answer)
@@ -162,8 +171,8 @@ export class OwnedRequests {
   }
 
   /**
-   * Charges the growth to the client's share of the storage. Homes do not learn the client's address, so this node's own storage is checked instead of
-   * theirs.
+   * Charges the growth to the client's share of the storage. Homes do not learn the client's
+   * address, so this node's own storage is checked instead of theirs.
    */
   #charge(
     address: string | undefined,
@@ -175,7 +184,10 @@ export class OwnedRequests {
     return this.#init.trees.storage.chargeVisitor(sourceOf(address), growth)
   }
 
-  /** Unlike the coordinator of an ordinary write, this node keeps a copy only if it is a home, or stands in for one. */
+  /**
+   * Unlike the coordinator of an ordinary write, this node keeps a copy only if it is a home, or
+   * stands in for one.
+   */
   #write(
     key: Key,
     joined: Joined,
@@ -194,8 +206,9 @@ export class OwnedRequests {
     }
     const write = quorumWriteOf(this.#init, key, list, quorum)
     const hint = write.ownHint
-    // A node that lacks the key's other entries must not answer a get alone. The read has repaired the homes
-    // that it asked, so the changes suffice if every read includes one of those. Stand-ins get everything.
+    // A node that lacks the key's other entries must not answer a get alone. The read has repaired
+    // the homes that it asked, so the changes suffice if every read includes one of those.
+    // Stand-ins get everything.
     const doReadsOverlap = 2 * quorum.r > n
     const changes = doReadsOverlap ? verifier.changesOfPut(key, joined, entries) : undefined
     const recordFor = (standsInFor: NodeId | undefined): ObjectRecord =>
@@ -209,7 +222,8 @@ export class OwnedRequests {
       if (!isAnswered) done(failure)
       isAnswered = true
     }
-    // The write is `replicating` until it has its quorum or that is `unmet`. While `acknowledged`, it still awaits other homes. At its end, hints are kept.
+    // The write is `replicating` until it has its quorum or that is `unmet`. While `acknowledged`,
+    // it still awaits other homes. At its end, hints are kept.
     const advance = (): void => {
       if (write.phase === 'replicating') return
       if (write.phase === 'unmet') counts.add('writeQuorumsUnmet')
@@ -254,7 +268,10 @@ export class OwnedRequests {
   }
 }
 
-/** A put stores all its entries or none. An import skips those that were superseded or revoked since the export. */
+/**
+ * A put stores all its entries or none. An import skips those that were superseded or revoked since
+ * the export.
+ */
 function refusalOf(
   entries: readonly SignedEntry[],
   { kept, dropped }: Joined,
@@ -273,7 +290,8 @@ function crowdedOut(
   { held }: Joined,
   { concurrent }: Put
 ): Failure | undefined {
-  // Concurrent rules are left out: whether they ban the author is not a question of room, and the homes apply them.
+  // Concurrent rules are left out: whether they ban the author is not a question of room, and the
+  // homes apply them.
   const others = concurrent.filter(({ kind }) => kind !== 'rules')
   return others.length === 0 ? undefined : refusalForRoom(key, held, entries, others)
 }

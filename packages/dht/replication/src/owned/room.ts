@@ -1,6 +1,7 @@
-// The entries of an owned key by their slots, and the bytes that they take. There are two separate quotas
-// (ENTRY_ROOM), by the author's standing: one for members, which are the owner and the listed writers, and
-// one for guests. The check needs neither signatures nor the owner's validator, so it runs before those.
+// The entries of an owned key by their slots, and the bytes that they take. There are two separate
+// quotas (ENTRY_ROOM), by the author's standing: one for members, which are the owner and the
+// listed writers, and one for guests. The check needs neither signatures nor the owner's validator,
+// so it runs before those.
 //
 // A put works on a copy of the key's room, so that it examines only the slots that it changes.
 import {
@@ -36,7 +37,10 @@ export class Room {
   #list: SignedEntry[] = []
   #sorted: readonly SignedEntry[] | undefined
 
-  /** @param held the entries that the key has. They take their room in this order, as far as they fit */
+  /**
+   * @param held the entries that the key has. They take their room in this order, as far as they
+   *   fit
+   */
   constructor(key: Key, rules: SignedRules, held: readonly SignedEntry[] = []) {
     this.key = key
     this.rules = rules
@@ -56,7 +60,10 @@ export class Room {
     return copy
   }
 
-  /** The earliest first. Only weak keys can sign two entries alike, and all replicas must order those too. */
+  /**
+   * The earliest first. Only weak keys can sign two entries alike, and all replicas must order
+   * those too.
+   */
   entries(): readonly SignedEntry[] {
     this.#sorted ??= this.#list.toSorted(
       (a, b) => compareEntries(a, b) || (slotOf(a) < slotOf(b) ? -1 : 1)
@@ -68,7 +75,10 @@ export class Room {
     return this.#entryIn('rules')
   }
 
-  /** The latest rules, once these entries have arrived. They are `this.rules` itself unless those are replaced. */
+  /**
+   * The latest rules, once these entries have arrived. They are `this.rules` itself unless those
+   * are replaced.
+   */
   rulesWith(entries: readonly SignedEntry[]): SignedRules {
     const later = entries.filter(
       (one) => one.kind === 'rules' && !this.isSuperseded(one) && !this.has(one)
@@ -93,7 +103,10 @@ export class Room {
     return rival !== undefined && compareEntries(rival, entry) > 0
   }
 
-  /** The bytes that the entry would add to its standing's room. Negative if it replaces a larger one. */
+  /**
+   * The bytes that the entry would add to its standing's room. Negative if it replaces a larger
+   * one.
+   */
   growthBy(entry: SignedEntry): number {
     if (entry.kind === 'rules' || this.isSuperseded(entry)) return 0
     const rival = this.rivalOf(entry)
@@ -125,7 +138,10 @@ export class Room {
     return this.ordered(entries).filter((entry) => !this.take(entry))
   }
 
-  /** The entries in the order in which they take room: the rules, then those that need no room and may free some, then the others. */
+  /**
+   * The entries in the order in which they take room: the rules, then those that need no room and
+   * may free some, then the others.
+   */
   ordered(entries: readonly SignedEntry[]): SignedEntry[] {
     const rank = (entry: SignedEntry): number =>
       entry.kind === 'rules' ? 0 : this.growthBy(entry) > 0 ? 2 : 1

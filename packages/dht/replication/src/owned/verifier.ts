@@ -1,4 +1,5 @@
-// Decides which entries of an owned key (model/entries.ts) are authentic and permitted, and joins records. Start here for this folder:
+// Decides which entries of an owned key (model/entries.ts) are authentic and permitted, and joins
+// records. Start here for this folder:
 //
 //   verifier.ts    what may enter
 //   put-checks.ts  what a put has to meet before its signatures are checked
@@ -6,15 +7,18 @@
 //   copies.ts      the two places where records enter: this node's disk, and the answer to a read
 //   requests.ts    the gets and puts of this node's clients
 //
-// A record of an owned key is a set of signed entries, one of which holds the owner's rules. A slot is an author with a name, and holds one
-// entry. An author's standing is member (the owner or a listed writer), guest (the owner's validator decides) or stranger (may not write).
+// A record of an owned key is a set of signed entries, one of which holds the owner's rules. A slot
+// is an author with a name, and holds one entry. An author's standing is member (the owner or a
+// listed writer), guest (the owner's validator decides) or stranger (may not write).
 //
-// A record is valid by itself or not at all: its entries are signed, and permitted by the rules among them. Honest nodes have no others.
-// Two valid records may still disagree, so a join takes the later rules, drops what these do not permit, and keeps the latest of each slot.
+// A record is valid by itself or not at all: its entries are signed, and permitted by the rules
+// among them. Honest nodes have no others. Two valid records may still disagree, so a join takes
+// the later rules, drops what these do not permit, and keeps the latest of each slot.
 //
-// The cheap checks come first (form, size, standing, room). Then each entry that could be accepted has its signature checked and, if it is a
-// guest's, goes to the owner's validator. The rules are the first, and the first failure ends the work.
-// Results are cached, so a node checks an entry once, however many copies and gets carry it.
+// The cheap checks come first (form, size, standing, room). Then each entry that could be accepted
+// has its signature checked and, if it is a guest's, goes to the owner's validator. The rules are
+// the first, and the first failure ends the work. Results are cached, so a node checks an entry
+// once, however many copies and gets carry it.
 import {
   decodeEntries,
   EMPTY_RECORD,
@@ -51,12 +55,17 @@ export interface EntryVerifierInit {
   readonly emit: (effect: ReplicationEffect) => void
 }
 
-/** What a validator says of an entry. With `fault` it could not be run, and the entry may be valid. */
+/**
+ * What a validator says of an entry. With `fault` it could not be run, and the entry may be valid.
+ */
 export type Verdict = { readonly refusal?: string } | { readonly fault: string }
 
 type Question = Omit<ReplicationEffect & { type: 'owned.validate' }, 'type' | 'id' | 'from'>
 
-/** A computation that waits for validators. It yields each question, and `run` resumes it with the validator's refusal, or undefined if it accepts. */
+/**
+ * A computation that waits for validators. It yields each question, and `run` resumes it with the
+ * validator's refusal, or undefined if it accepts.
+ */
 export type Work<T> = Generator<Question, T, string | undefined>
 
 /** For whom a computation runs. */
@@ -81,14 +90,19 @@ export interface Joined {
   readonly held: Room
   /** The record's entries. */
   readonly kept: Room
-  /** Why entries were dropped, by their signatures. All others that are not kept were superseded. */
+  /**
+   * Why entries were dropped, by their signatures. All others that are not kept were superseded.
+   */
   readonly dropped: ReadonlyMap<string, Failure>
 }
 
 /** The size of each cache. An item takes about 150 bytes, and that of a state its key as well. */
 const CACHED = 32_768
 
-/** The bytes of the states whose rooms are cached. A room takes up to five times the memory of its state. */
+/**
+ * The bytes of the states whose rooms are cached. A room takes up to five times the memory of its
+ * state.
+ */
 const CACHED_ROOM_BYTES = 4 * 1024 * 1024
 
 /** What a cached room counts besides its state. */
@@ -119,7 +133,10 @@ export class EntryVerifier {
   /** The rooms of valid states, by their hashes. Only their copies may be changed. */
   readonly #rooms = new LruMap<string, { readonly room: Room; readonly bytes: number }>(CACHED)
   #roomBytes = 0
-  /** Computations that wait for a validator. The driver bounds their number, by answering with a fault. */
+  /**
+   * Computations that wait for a validator. The driver bounds their number, by answering with a
+   * fault.
+   */
   readonly #waiting = new TransitMap<number, (verdict: Verdict) => void>()
   #nextQuestion = 0
 
@@ -148,7 +165,10 @@ export class EntryVerifier {
     resume?.(verdict)
   }
 
-  /** Counts a refusal, and reports it for the log. @param from the node, or the address of the client */
+  /**
+   * Counts a refusal, and reports it for the log.
+   * @param from the node, or the address of the client
+   */
   report(key: Key, from: string | undefined, failure: Failure): void {
     const counter = COUNTER_OF[failure.code as keyof typeof COUNTER_OF]
     if (counter === undefined) return
@@ -163,7 +183,10 @@ export class EntryVerifier {
     return siblings.length > 1 ? MALFORMED : yield* this.#verifyState(key, only.state)
   }
 
-  /** The entries of another node's record that the copy could accept. No work is spent on the others. */
+  /**
+   * The entries of another node's record that the copy could accept. No work is spent on the
+   * others.
+   */
   *sift(
     key: Key,
     { siblings: [only, ...more] }: ObjectRecord,
@@ -177,7 +200,8 @@ export class EntryVerifier {
     const hasEarlierRules =
       sentRules === undefined ? own.rulesEntry !== undefined : own.isSuperseded(sentRules)
     const rules = own.rulesWith(sent)
-    // Later rules may remove any entry of the copy, so none of these supersedes another or takes room.
+    // Later rules may remove any entry of the copy, so none of these supersedes another or takes
+    // room.
     const room = rules === own.rules ? own.copy() : new Room(key, rules)
     const entries: SignedEntry[] = []
     const refusals: Failure[] = []
@@ -195,8 +219,8 @@ export class EntryVerifier {
   }
 
   /**
-   * Joins the versions of a record that this node has read or stored. An invalid version is skipped: a data
-   * folder may hold one.
+   * Joins the versions of a record that this node has read or stored. An invalid version is
+   * skipped: a data folder may hold one.
    * @param more further entries, which have to be authentic
    */
   *join(key: Key, { siblings }: ObjectRecord, more: readonly SignedEntry[] = []): Work<Joined> {
@@ -208,12 +232,13 @@ export class EntryVerifier {
     const [held = new Room(key, {}), ...others] = versions
     const incoming = [...others.flatMap((version) => version.entries()), ...more]
     const rules = held.rulesWith(incoming)
-    // Under its own rules, the first version is valid as it is. Under later ones, its entries are checked again.
+    // Under its own rules, the first version is valid as it is. Under later ones, its entries are
+    // checked again.
     const base = rules === held.rules ? held : new Room(key, rules)
     const entries =
       base === held ? incoming.filter((one) => !held.has(one)) : [...held.entries(), ...incoming]
-    // Guests' entries in a valid version with the same validator are not validated again. The cache is not enough for that, since other keys can evict its
-    // verdicts.
+    // Guests' entries in a valid version with the same validator are not validated again. The cache
+    // is not enough for that, since other keys can evict its verdicts.
     const alike = versions.filter((version) => version.rules.validator === rules.validator)
     const dropped = new Map<string, Failure>()
     const permitted: SignedEntry[] = []
@@ -228,7 +253,8 @@ export class EntryVerifier {
     }
     let kept = base.copy()
     if (kept.overflow(latestEntries(permitted)).length > 0) {
-      // When there is not room for all, those that came first stay, so that a flood cannot displace them.
+      // When there is not room for all, those that came first stay, so that a flood cannot displace
+      // them.
       kept = base.copy()
       for (const entry of permitted) if (!kept.take(entry)) dropped.set(entry.signature, FULL)
     }
@@ -281,8 +307,8 @@ export class EntryVerifier {
   }
 
   /**
-   * The joined record without the entries of other guests. A home may have given their room to different
-   * ones, and must not refuse this put for that.
+   * The joined record without the entries of other guests. A home may have given their room to
+   * different ones, and must not refuse this put for that.
    */
   recordOfPut(key: Key, { kept }: Joined, put: readonly SignedEntry[]): ObjectRecord {
     const own = new Set(put.map(({ signature }) => signature))
@@ -409,12 +435,17 @@ function obstacleTo(
   return room.fits(entry) ? undefined : FULL
 }
 
-/** Sorts the rules first, so that they are checked first. Until they are known to be authentic, the standing of all other entries is only a claim. */
+/**
+ * Sorts the rules first, so that they are checked first. Until they are known to be authentic, the
+ * standing of all other entries is only a claim.
+ */
 function rulesFirst(entries: readonly SignedEntry[]): SignedEntry[] {
   return entries.toSorted((a, b) => Number(b.kind === 'rules') - Number(a.kind === 'rules'))
 }
 
-/** Rules whose validator does not load are refused, because they would remove all guests' entries. */
+/**
+ * Rules whose validator does not load are refused, because they would remove all guests' entries.
+ */
 function* loadFailureOf(key: Key, entry: SignedEntry): Work<Failure | undefined> {
   const { validator: source } = rulesOf([entry])
   const refusal = source === undefined ? undefined : yield { key, source, entry }
@@ -423,7 +454,10 @@ function* loadFailureOf(key: Key, entry: SignedEntry): Work<Failure | undefined>
     : { code: 'CODE_INVALID', message: `the validator does not load: ${refusal}` }
 }
 
-/** A new validator that fails on a stored entry is refused: its mistake would remove the entry for good. */
+/**
+ * A new validator that fails on a stored entry is refused: its mistake would remove the entry for
+ * good.
+ */
 function faultyValidator({ held, dropped }: Joined): Failure | undefined {
   for (const { author, name, signature } of held.entries()) {
     const why = dropped.get(signature)?.message

@@ -1,9 +1,12 @@
-// For the count of missing copies (count-copies.ts): distinguishes stale copies from those that only lag behind a busy object. A cell is a small part of the
-// key space, and its sum is a hash of the copies in it.
+// For the count of missing copies (count-copies.ts): distinguishes stale copies from those that
+// only lag behind a busy object. A cell is a small part of the key space, and its sum is a hash of
+// the copies in it.
 //
-// An object that changes many times a second differs between its homes at every moment, so the sums of its cell never agree. The sums cannot show whether the
-// cell also has a stale copy, but a listing of its keys can. A write carries the whole record, so a copy that has changed between two listings is at most
-// that interval behind. A key is "stuck" if its copies differ in both listings, and one of them has not changed.
+// An object that changes many times a second differs between its homes at every moment, so the sums
+// of its cell never agree. The sums cannot show whether the cell also has a stale copy, but a
+// listing of its keys can. A write carries the whole record, so a copy that has changed between two
+// listings is at most that interval behind. A key is "stuck" if its copies differ in both listings,
+// and one of them has not changed.
 import {
   COMPARED_REGIONS,
   type Key,
@@ -18,10 +21,16 @@ import type { BackgroundParts } from '../parts.ts'
 import type { Cell, Differing } from './copy-count.ts'
 import { listKeys } from './queries.ts'
 
-/** A count lists cells with at most this many objects in all, so that it stays cheap during a large repair. */
+/**
+ * A count lists cells with at most this many objects in all, so that it stays cheap during a large
+ * repair.
+ */
 const MAX_OBJECTS = 50_000
 
-/** Lists the keys of the cells at all their homes. @param done gets the differing keys of each cell that all its homes have listed */
+/**
+ * Lists the keys of the cells at all their homes.
+ * @param done gets the differing keys of each cell that all its homes have listed
+ */
 export function listBusyCells(
   init: BackgroundParts,
   cells: readonly Cell[],
@@ -70,7 +79,10 @@ function objectsIn(cells: readonly Cell[]): number {
   return cells.reduce((sum, { objects }) => sum + objects, 0)
 }
 
-/** Lists cells of one N at a home, a page at a time. @param done gets the digests by cell and key, and nothing if the listing fails */
+/**
+ * Lists cells of one N at a home, a page at a time.
+ * @param done gets the digests by cell and key, and nothing if the listing fails
+ */
 function listAt(
   init: BackgroundParts,
   home: NodeId,

@@ -1,11 +1,17 @@
-// Collects the objects of all nodes for an export, page by page. Each node has only the copies of its own keys.
+// Collects the objects of all nodes for an export, page by page. Each node has only the copies of
+// its own keys.
 //
-// 1. Every node lists its keys after the end of the previous page, each with the digest of its copy.
-// 2. The page ends where the earliest of the truncated lists ends, because that node may have further keys that its list does not show.
-// 3. Copies with the same digest are equal, so only one of them is read, at this node if it has one. Copies that differ are merged.
-// 4. Small copies that need no merge are read in batches. The others, and what a batch lacks, are read one by one.
+// 1. Every node lists its keys after the end of the previous page, each with the digest of its
+//    copy.
+// 2. The page ends where the earliest of the truncated lists ends, because that node may have
+//    further keys that its list does not show.
+// 3. Copies with the same digest are equal, so only one of them is read, at this node if it has
+//    one. Copies that differ are merged.
+// 4. Small copies that need no merge are read in batches. The others, and what a batch lacks, are
+//    read one by one.
 //
-// Nodes index their copies by N, so each is asked once for each N in `ns`. For an owned key, `settle` verifies the signed entries of the merged record.
+// Nodes index their copies by N, so each is asked once for each N in `ns`. For an owned key,
+// `settle` verifies the signed entries of the merged record.
 import {
   type Bits64,
   compareBits64,
@@ -30,10 +36,16 @@ import { bytesOf, listKeys } from './queries.ts'
 /** Keys that are read one by one at the same time. */
 const CONCURRENCY = 16
 
-/** For a later page, a node lists several times in a row: at most so often, and all nodes together at most so often. */
+/**
+ * For a later page, a node lists several times in a row: at most so often, and all nodes together
+ * at most so often.
+ */
 const LISTINGS = { ofNode: 4, ofAll: 20 }
 
-/** A larger copy is read alone. Its message then costs little beside its bytes, and omits its source. */
+/**
+ * A larger copy is read alone. Its message then costs little beside its bytes, and omits its
+ * source.
+ */
 const SMALL_BYTES = 4 * 1024
 
 /** No further key is read when the objects of a page have more bytes than this. */
@@ -136,7 +148,10 @@ function withPosition(listed: ListedKey): Placed {
   return { key, digest, position, bytes: bytesOf(listed) }
 }
 
-/** Whether a node's page is sorted and follows `after`. Paging by a faulty list that is out of order would skip objects. */
+/**
+ * Whether a node's page is sorted and follows `after`. Paging by a faulty list that is out of order
+ * would skip objects.
+ */
 function isInOrder({ keys }: Page<Placed>, after: Key | undefined): boolean {
   const positions = [
     ...(after === undefined ? [] : [positionOf(after)]),
@@ -179,7 +194,10 @@ interface Batch {
   bytes: number
 }
 
-/** The batches for the keys that a page has room for. An owned key has to be verified, so it is read alone. */
+/**
+ * The batches for the keys that a page has room for. An owned key has to be verified, so it is read
+ * alone.
+ */
 function batchesOf(keys: readonly FoundKey[]): Batch[] {
   const batches: Batch[] = []
   const open = new Map<NodeId, Batch>()
@@ -260,7 +278,10 @@ function readAll(
   advance()
 }
 
-/** Reads one copy of each digest, and merges them. Undefined if one of them could not be read at any node that has it. */
+/**
+ * Reads one copy of each digest, and merges them. Undefined if one of them could not be read at any
+ * node that has it.
+ */
 function readMerged(
   init: BackgroundParts,
   { key, holders }: FoundKey,

@@ -1,8 +1,10 @@
-// Remembers when this node was out of touch with each node that it exchanges copies with. A home that lacks an old copy may have deleted the object, or
-// may never have received it, and survey.ts needs to tell which.
+// Remembers when this node was out of touch with each node that it exchanges copies with. A home
+// that lacks an old copy may have deleted the object, or may never have received it, and survey.ts
+// needs to tell which.
 //
-// Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
-// been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
+// Example: A and B acknowledge a write during a partition, and are switched off for longer than the
+// grace time. The homes on the other side have been up all along, and know nothing of the write.
+// But A and B have not heard from them since before the write, so they keep their copies.
 import {
   CLOCK_SKEW_MS,
   LruMap,
@@ -17,7 +19,9 @@ type Silence = readonly [from: Millis, until: Millis]
 
 interface Contact {
   readonly node: NodeId
-  /** Undefined if the node was up when this one stopped, and has not been heard since the restart. */
+  /**
+   * Undefined if the node was up when this one stopped, and has not been heard since the restart.
+   */
   heardAt: Millis | undefined
   isDown: boolean
   /** When it was first heard again after it was down. */
@@ -42,19 +46,28 @@ export interface ContactsInit {
   readonly changed: () => void
 }
 
-/** These show that copies pass between the two nodes. Another request may arrive although nothing gets through in the other direction. */
+/**
+ * These show that copies pass between the two nodes. Another request may arrive although nothing
+ * gets through in the other direction.
+ */
 const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'sums'])
 
 const CONTACTS = 256
 
-/** A silence is long if it lasts for this share of the grace time. After a shorter one, hints and anti-entropy deliver the copies in time. */
+/**
+ * A silence is long if it lasts for this share of the grace time. After a shorter one, hints and
+ * anti-entropy deliver the copies in time.
+ */
 const LONG_SHARE = 1 / 4
 
 export class Contacts {
   readonly #init: ContactsInit
   #firstUsedAt: Millis | undefined
   readonly #contacts = new LruMap<NodeId, Contact>(CONTACTS)
-  /** The nodes that share keys with this one. Others may fill only half of the table, so that they cannot push these out. */
+  /**
+   * The nodes that share keys with this one. Others may fill only half of the table, so that they
+   * cannot push these out.
+   */
   #homes = new Set<NodeId>()
 
   constructor(init: ContactsInit) {
@@ -72,7 +85,10 @@ export class Contacts {
     return this.#firstUsedAt
   }
 
-  /** A node that was up when this one stopped counts as heard at the restart, or as late as a version that it sent by a clock that is ahead. */
+  /**
+   * A node that was up when this one stopped counts as heard at the restart, or as late as a
+   * version that it sent by a clock that is ahead.
+   */
   #heardBeforeStart(node: NodeId): Millis {
     const storedAt = this.#init.stored?.nodes.find((contact) => contact.node === node)?.heardAt ?? 0
     const isPlausible = storedAt < this.#startedAt + CLOCK_SKEW_MS
@@ -102,7 +118,8 @@ export class Contacts {
       return
     const now = this.#init.wall()
     let heardAt = Math.max(now, before?.heardAt ?? 0)
-    // The writer's clock may be ahead. A version that the node has sent must not seem to be from a later silence.
+    // The writer's clock may be ahead. A version that the node has sent must not seem to be from a
+    // later silence.
     if (message.type === 'write')
       for (const { writtenAt } of message.record.siblings)
         if (writtenAt < now + CLOCK_SKEW_MS) heardAt = Math.max(heardAt, writtenAt)
@@ -127,7 +144,10 @@ export class Contacts {
     this.#init.changed()
   }
 
-  /** Whether this node was out of touch with the other from before `time` until less than the grace time ago. */
+  /**
+   * Whether this node was out of touch with the other from before `time` until less than the grace
+   * time ago.
+   */
   wasApart(node: NodeId, time: Millis): boolean {
     const silence = this.#silenceOf(node)
     if (silence === undefined) return false
@@ -148,7 +168,10 @@ export class Contacts {
     return [...this.#contacts.values()].some(({ hasLeft }) => !hasLeft)
   }
 
-  /** Whether a node that was last heard after `time` is away, or has been back for less than `settleMs`. */
+  /**
+   * Whether a node that was last heard after `time` is away, or has been back for less than
+   * `settleMs`.
+   */
   hasLostAnySince(time: Millis, settleMs: Millis): boolean {
     const settled = this.#init.wall() - settleMs
     return this.#heardSince(time).some(
@@ -156,7 +179,10 @@ export class Contacts {
     )
   }
 
-  /** Whether this node would know of one that was lost after `time`, and does not yet count as gone for good. */
+  /**
+   * Whether this node would know of one that was lost after `time`, and does not yet count as gone
+   * for good.
+   */
   knowsLossesSince(time: Millis): boolean {
     return this.#since <= Math.max(time, this.#init.wall() - this.#init.graceMs)
   }
@@ -181,7 +207,10 @@ export class Contacts {
     if (contact !== undefined) contact.hasLeft = true
   }
 
-  /** The latest long silence, which may still last. A node that this one has never heard has been silent all along. */
+  /**
+   * The latest long silence, which may still last. A node that this one has never heard has been
+   * silent all along.
+   */
   #silenceOf(node: NodeId): Silence | undefined {
     const now = this.#init.wall()
     const contact = this.#contacts.peek(node)

@@ -33,7 +33,10 @@ export type Differing = ReadonlyMap<Key, ReadonlyMap<NodeId, string>>
 export interface ShortCell extends Cell {
   /** The sum of each home, unless it is down or silent. */
   readonly sums: readonly (Sum | undefined)[]
-  /** How many copies each of the N homes lacks. If there are fewer than N nodes, the absent homes lack all. */
+  /**
+   * How many copies each of the N homes lacks. If there are fewer than N nodes, the absent homes
+   * lack all.
+   */
   readonly gaps: readonly number[]
   /** Absent unless the cell has been listed. */
   readonly differing?: Differing | undefined

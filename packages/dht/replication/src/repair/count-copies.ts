@@ -1,16 +1,20 @@
-// Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one, but does not know how many there are.
+// Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one,
+// but does not know how many there are.
 //
-// The key space is divided into 4,096 cells. For each cell, the hash tree of each replica (home) has a sum: the number of copies there, and
-// a hash of them (replica/hash-tree.ts). The home with the highest count is assumed to have all objects of the cell, and each other home is
-// missing the difference. A home that is down lacks everything. If two homes have equal counts but different hashes, at least one copy is
-// out of date, and counts as missing.
+// The key space is divided into 4,096 cells. For each cell, the hash tree of each replica (home)
+// has a sum: the number of copies there, and a hash of them (replica/hash-tree.ts). The home with
+// the highest count is assumed to have all objects of the cell, and each other home is missing the
+// difference. A home that is down lacks everything. If two homes have equal counts but different
+// hashes, at least one copy is out of date, and counts as missing.
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
-// That cell's `gaps` are [0, 0, 3], one for each home. The result's `short` is [3]: how many objects lack one copy, how many two, and so on.
+// That cell's `gaps` are [0, 0, 3], one for each home. The result's `short` is [3]: how many
+// objects lack one copy, how many two, and so on.
 //
-// Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing is counted. If the
-// lacking homes of a cell have been written meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
+// Writes in flight look like missing copies as well. So the caller passes on the count of a moment
+// ago, and only what is still missing is counted. If the lacking homes of a cell have been written
+// meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
 import {
   COMPARED_REGIONS,
   type NodeId,
@@ -25,10 +29,16 @@ import { countStuck, listBusyCells } from './busy-cells.ts'
 import type { Cell, CopyCount, ShortCell } from './copy-count.ts'
 import { compareSums } from './queries.ts'
 
-/** The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another number. */
+/**
+ * The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another
+ * number.
+ */
 const CELL_BITS = 12
 
-/** Other nodes are asked about regions of 16 cells, because the answer has the sums of a region's 16 parts. */
+/**
+ * Other nodes are asked about regions of 16 cells, because the answer has the sums of a region's 16
+ * parts.
+ */
 const QUERY_BITS = 8
 const CELLS_OF_REGION = 2 ** (CELL_BITS - QUERY_BITS)
 
@@ -53,7 +63,8 @@ export function countCopies(
     return done({ objects: 0, unknown: 1, ...tallyMissing([]) })
   const parts = [...new Set([n, ...trees.nValues])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
-  // What each other home is asked about, for each N. The keys of `asked` and `answers` are made by `nameOf`.
+  // What each other home is asked about, for each N. The keys of `asked` and `answers` are made by
+  // `nameOf`.
   const shares = parts.flatMap((part) => part.homes.map((home) => ({ home, part })))
   const asked = Map.groupBy(
     shares.filter(({ home }) => home !== self && !down.has(home)),
@@ -89,14 +100,19 @@ function rangesForN(ranges: Ranges, n: number): RangeForN[] {
   )
 }
 
-/** The regions with prefixes of `bits` bits that the range consists of, or the one that it lies in. */
+/**
+ * The regions with prefixes of `bits` bits that the range consists of, or the one that it lies in.
+ */
 function regionsIn({ prefix, bits: own }: Range, bits: number): Region[] {
   if (own > bits) return [regionOf(prefix >>> (own - bits), bits)]
   const size = 2 ** (bits - own)
   return Array.from({ length: size }, (_, at) => regionOf(prefix * size + at, bits))
 }
 
-/** Asks a node for its sums in all cells of these regions, some regions at a time. Undefined if it does not answer. */
+/**
+ * Asks a node for its sums in all cells of these regions, some regions at a time. Undefined if it
+ * does not answer.
+ */
 function sumsAt(
   init: BackgroundParts,
   node: NodeId,
@@ -122,7 +138,10 @@ function sumsAt(
   askFrom(0)
 }
 
-/** Finds the cells in which a home lacks copies. A home without an entry in `answers` is down or silent. */
+/**
+ * Finds the cells in which a home lacks copies. A home without an entry in `answers` is down or
+ * silent.
+ */
 function compareCells(
   { self, trees }: BackgroundParts,
   parts: readonly RangeForN[],
@@ -172,7 +191,10 @@ function compareCells(
   return { objects, unknown: cells === 0 ? 1 : unknown / cells, found }
 }
 
-/** Whether all N homes have answered, and those that lack copies have been written since the earlier count. */
+/**
+ * Whether all N homes have answered, and those that lack copies have been written since the earlier
+ * count.
+ */
 function hasMovedOn({ homes, sums, gaps }: ShortCell, earlier: ShortCell | undefined): boolean {
   return gaps.every((gap, at) => {
     const [now, then] = [sums[at], earlier?.sums[earlier.homes.indexOf(homes[at] as NodeId)]]
@@ -181,8 +203,9 @@ function hasMovedOn({ homes, sums, gaps }: ShortCell, earlier: ShortCell | undef
 }
 
 /**
- * Lowers each gap to that of the earlier count. If both counts have listed the cell's `differing` keys, also to the number of those that are `stuck`:
- * they differ both times, and a copy has not changed. The other keys only lag behind their writes.
+ * Lowers each gap to that of the earlier count. If both counts have listed the cell's `differing`
+ * keys, also to the number of those that are `stuck`: they differ both times, and a copy has not
+ * changed. The other keys only lag behind their writes.
  */
 function stillShort(cells: readonly ShortCell[], before: CopyCount['cells']): ShortCell[] {
   return cells.flatMap((cell) => {
@@ -192,7 +215,8 @@ function stillShort(cells: readonly ShortCell[], before: CopyCount['cells']): Sh
     const stuck = differing && earlier.differing && countStuck(homes, earlier.differing, differing)
     const gaps = cell.gaps.map((gap, at) => {
       const home = homes[at]
-      // A vacant place or a new home inherits the largest gap, because it may replace a home that was down at the earlier count.
+      // A vacant place or a new home inherits the largest gap, because it may replace a home that
+      // was down at the earlier count.
       const place = home === undefined ? -1 : earlier.homes.indexOf(home)
       const then = earlier.gaps[place] ?? Math.max(...earlier.gaps)
       return Math.min(gap, then, stuck ?? gap)
@@ -211,7 +235,8 @@ function tallyMissing(cells: readonly ShortCell[]): Omit<CopyCount, 'objects' | 
       if (sums[at] === undefined) lacksHomes = true
       else lacking.add(homes[at] as NodeId)
     }
-    // Assumes that the objects missing at the home with the second largest gap are also missing at the one with the largest.
+    // Assumes that the objects missing at the home with the second largest gap are also missing at
+    // the one with the largest.
     const sorted = gaps.toSorted((a, b) => b - a)
     for (let at = 0; at < sorted.length && sorted[at]! > 0; at++)
       short[at] = (short[at] ?? 0) + sorted[at]! - (sorted[at + 1] ?? 0)

@@ -1,10 +1,13 @@
-// Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with every other replica, in all regions of
-// the key space that both store (are homes of), for each replication factor N in use. A plan describes one such exchange. Urgent exchanges
-// come first, and those with one peer run as one: in a ring they are many, and each would begin with some idle round trips.
+// Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with
+// every other replica, in all regions of the key space that both store (are homes of), for each
+// replication factor N in use. A plan describes one such exchange. Urgent exchanges come first, and
+// those with one peer run as one: in a ring they are many, and each would begin with some idle
+// round trips.
 //
-// A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
-// backed off exponentially. But the differences may also be copies that one side refuses, and these must not delay the repair of others. So
-// after failed transfers, the peer waits no longer than the cost of the exchange warrants.
+// A peer that keeps showing differences, but never has anything new, is lying or broken. After
+// MAX_FRUITLESS such exchanges in a row, it is backed off exponentially. But the differences may
+// also be copies that one side refuses, and these must not delay the repair of others. So after
+// failed transfers, the peer waits no longer than the cost of the exchange warrants.
 import {
   COMPARED_REGIONS,
   type Millis,
@@ -22,7 +25,10 @@ const MAX_FRUITLESS = 3
 /** A peer waits 2, 4, 8 … exchange periods, and at most this many. */
 const MAX_BACKOFF_PERIODS = 64
 
-/** After failed transfers, a peer waits at most one exchange period for so many RPCs and differing keys. */
+/**
+ * After failed transfers, a peer waits at most one exchange period for so many RPCs and differing
+ * keys.
+ */
 const COST_PER_PERIOD = 256
 
 interface Backoff {
@@ -55,8 +61,9 @@ export class ExchangeQueue {
   }
 
   /**
-   * The homes have changed. New plans are urgent. Unchanged plans keep their state: if they have run in this round, that counts. Otherwise,
-   * under constant churn, each change would restart the round.
+   * The homes have changed. New plans are urgent. Unchanged plans keep their state: if they have
+   * run in this round, that counts. Otherwise, under constant churn, each change would restart the
+   * round.
    */
   replan(plans: readonly ExchangePlan[]): void {
     const notYetRun = new Set(this.#plans.map(nameOf))
@@ -82,8 +89,8 @@ export class ExchangeQueue {
   }
 
   /**
-   * These plans become urgent. Those that already were keep their place in the queue, because a peer may come and go many times before they
-   * run.
+   * These plans become urgent. Those that already were keep their place in the queue, because a
+   * peer may come and go many times before they run.
    */
   makeUrgent(plans: readonly ExchangePlan[]): void {
     for (const plan of plans.flatMap(partsOf)) {
@@ -134,8 +141,8 @@ export class ExchangeQueue {
   }
 
   /**
-   * An exchange has ended. Its peer may be backed off, but not if this node learned something: a busy peer may abort one exchange after
-   * another and still fill this node.
+   * An exchange has ended. Its peer may be backed off, but not if this node learned something: a
+   * busy peer may abort one exchange after another and still fill this node.
    */
   ended(plan: ExchangePlan, end: ExchangeEnd, now: Millis): void {
     const { peer } = plan
@@ -192,7 +199,9 @@ function nameOf({ peer, n, regions }: ExchangePlan): string {
   return `${peer} ${n} ${regions.join(' ')}`
 }
 
-/** The exchanges of one round for one N: for each other home, COMPARED_REGIONS regions at a time. */
+/**
+ * The exchanges of one round for one N: for each other home, COMPARED_REGIONS regions at a time.
+ */
 export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): ExchangePlan[] {
   const shared = new Map<NodeId, Region[]>()
   for (const { prefix, bits, homes } of ranges)
@@ -207,7 +216,11 @@ export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): Exch
   return plans
 }
 
-/** The same part of the key space in as few regions as possible: two halves of a region become that region. @param regions in order */
+/**
+ * The same part of the key space in as few regions as possible: two halves of a region become that
+ * region.
+ * @param regions in order
+ */
 function mergeHalves(regions: readonly Region[]): Region[] {
   const joined: Region[] = []
   let before: Region | undefined
@@ -216,7 +229,8 @@ function mergeHalves(regions: readonly Region[]): Region[] {
     if (next === before) continue
     before = next
     let region = next
-    // An odd region is the upper half of its parent, and the number before it is the lower half (dht/model/src/positions.ts).
+    // An odd region is the upper half of its parent, and the number before it is the lower half
+    // (dht/model/src/positions.ts).
     while (region % 2 === 1 && joined.at(-1) === region - 1) {
       joined.pop()
       region = (region - 1) / 2

@@ -1,18 +1,21 @@
-// Anti-entropy: one exchange with another home, that is, another replica of the same keys (Dynamo, section 4.7). The two compare their
-// Merkle trees to find the keys whose copies differ, and then each gives the other what it lacks.
+// Anti-entropy: one exchange with another home, that is, another replica of the same keys (Dynamo,
+// section 4.7). The two compare their Merkle trees to find the keys whose copies differ, and then
+// each gives the other what it lacks.
 //
 //   compare   the sums of regions, descending into those that differ until few keys are left
 //   list      the keys in those regions, with the digests of their copies, on both sides
 //   transfer  read the peer's copy, merge it into the local one, and send back what the peer lacks
 //
-// A region is a part of the key space, and its sum is the hash and the number of the copies in it (replica/hash-tree.ts).
+// A region is a part of the key space, and its sum is the hash and the number of the copies in it
+// (replica/hash-tree.ts).
 //
-// A node that lacks many copies fetches them itself, from one home at a time, so that each arrives once. It says so in its answer to a comparison, and
-// is then sent none that it lacks.
+// A node that lacks many copies fetches them itself, from one home at a time, so that each arrives
+// once. It says so in its answer to a comparison, and is then sent none that it lacks.
 //
-// The three steps run concurrently, as the throttle allows. Nothing is remembered of an exchange that fails: the next one finds what
-// still differs. One that stops at its limits leaves its `Rest`, with which the next one begins. Otherwise copies that cannot be transferred
-// would use up the limits every time, and hide all differences behind them.
+// The three steps run concurrently, as the throttle allows. Nothing is remembered of an exchange
+// that fails: the next one finds what still differs. One that stops at its limits leaves its
+// `Rest`, with which the next one begins. Otherwise copies that cannot be transferred would use up
+// the limits every time, and hide all differences behind them.
 import {
   type Bits64,
   compareBits64,
@@ -85,10 +88,16 @@ export interface ExchangeInit extends BackgroundParts {
   readonly over: (end: ExchangeEnd) => void
 }
 
-/** The result of transferring one key: this node learned something, only the peer did, neither did, or it failed. */
+/**
+ * The result of transferring one key: this node learned something, only the peer did, neither did,
+ * or it failed.
+ */
 export type Transfer = 'learned' | 'given' | 'nothing' | 'failed'
 
-/** A region with at most this many keys on both sides is listed, which costs less than the sums of its parts. */
+/**
+ * A region with at most this many keys on both sides is listed, which costs less than the sums of
+ * its parts.
+ */
 const FEW_KEYS = 8
 
 /** The maximum number of regions in one RPC. */
@@ -168,7 +177,10 @@ export class Exchange {
     return hasFoundAll && this.#toTransfer.length === 0 ? this.#postponed : this.#toTransfer
   }
 
-  /** Keys are looked for only as far ahead as the transfers need: one page, and two round trips of the window. */
+  /**
+   * Keys are looked for only as far ahead as the transfers need: one page, and two round trips of
+   * the window.
+   */
   get #mayAsk(): boolean {
     const ahead = this.#toTransfer.length + this.#pendingRpcs * LISTED_KEYS
     return (
@@ -250,7 +262,8 @@ export class Exchange {
       const here = this.#init.trees.tree(this.plan.n).sum(part)
       const there = theirs[at] as Sum
       if (sameSum(here, there) || (there.count === 0 && this.#peerFetches)) continue
-      // If one side has nothing, all keys differ. Many are still divided, so that several listings can run at a time.
+      // If one side has nothing, all keys differ. Many are still divided, so that several listings
+      // can run at a time.
       const isOneSided = here.count === 0 || there.count === 0
       const isSmall = Math.max(here.count, there.count) <= (isOneSided ? BULK_KEYS : FEW_KEYS)
       if (isSmall || partsOf(part).length === 0) this.#toList.push(part)
@@ -363,8 +376,9 @@ interface ComparedPages {
 }
 
 /**
- * Compares one page of each side, both of the same regions. A page that is not the last says nothing about the keys after its end. So the
- * pages are compared up to where the shorter one ends, and the next pages begin there.
+ * Compares one page of each side, both of the same regions. A page that is not the last says
+ * nothing about the keys after its end. So the pages are compared up to where the shorter one ends,
+ * and the next pages begin there.
  *
  * Returns undefined if the peer's page is not what was asked for, which ends the exchange.
  */

@@ -1,5 +1,6 @@
-// Runs anti-entropy: starts exchanges (exchange.ts) with the other homes, the nodes that store the same keys as this one, and transfers
-// the copies that differ. One exchange runs at a time. A plan describes one, and a round has a plan for each other home and each N in use.
+// Runs anti-entropy: starts exchanges (exchange.ts) with the other homes, the nodes that store the
+// same keys as this one, and transfers the copies that differ. One exchange runs at a time. A plan
+// describes one, and a round has a plan for each other home and each N in use.
 //
 //   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
 //   the ranges changed, a home is back, a home has many more copies ──► urgent ones, in quick succession
@@ -50,7 +51,10 @@ export class Exchanges {
   #ranges: Ranges | undefined
   /** The ranges that there would be if no home were skipped because it is down. */
   #unskippedRanges: Ranges | undefined
-  /** Cache of a round's plans, valid until the ranges change or another N comes into use. A node with many connections needs them constantly. */
+  /**
+   * Cache of a round's plans, valid until the ranges change or another N comes into use. A node
+   * with many connections needs them constantly.
+   */
   #cachedPlans: { readonly nCount: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
   #isCurrentUrgent = false
@@ -66,14 +70,16 @@ export class Exchanges {
   /**
    * The key ranges that this node is a home of have changed. New ranges are compared soon.
    *
-   * @param all the ranges if no home were skipped because it is down. Such a home is compared when it is back.
+   * @param all the ranges if no home were skipped because it is down. Such a home is compared when
+   *   it is back.
    */
   rangesChanged(ranges: Ranges, all: Ranges): void {
     this.#ranges = ranges
     this.#unskippedRanges = all
     this.#cachedPlans = undefined
     this.#queue.replan(this.#plans())
-    // A stand-in whose home is back would otherwise fetch all remaining copies, only to drop them again.
+    // A stand-in whose home is back would otherwise fetch all remaining copies, only to drop them
+    // again.
     const current = this.#current
     if (current !== undefined && !this.#queue.includes(current.plan)) {
       this.#queue.makeUrgent(current.plan.parts?.filter((part) => this.#queue.includes(part)) ?? [])
@@ -100,8 +106,9 @@ export class Exchanges {
   }
 
   /**
-   * A peer's comparison shows that it has more copies in these regions. If they are many, this node fetches them itself, and returns true. Otherwise
-   * all other homes would send it the same copies at the same time. If fetching from that peer has been in vain, the peer has to send them.
+   * A peer's comparison shows that it has more copies in these regions. If they are many, this node
+   * fetches them itself, and returns true. Otherwise all other homes would send it the same copies
+   * at the same time. If fetching from that peer has been in vain, the peer has to send them.
    */
   offered(peer: NodeId, n: number, surplus: ReadonlyMap<Region, number>): boolean {
     if (surplus.size === 0 || this.#queue.isFruitless(peer)) return false
@@ -200,15 +207,19 @@ export class Exchanges {
     this.#current.advance()
   }
 
-  /** The peer's own exchange will repair both sides. Only a node that is catching up itself continues, to fetch what it lacks. */
+  /**
+   * The peer's own exchange will repair both sides. Only a node that is catching up itself
+   * continues, to fetch what it lacks.
+   */
   #leaveToPeer(): void {
     this.#isRoundFlawless = false
     if (!this.#isCurrentUrgent) this.#current?.cancel()
   }
 
   /**
-   * Makes this node's copy and the peer's equal: merges the peer's into the local one, and sends back what the peer lacks. Everything goes
-   * through the replica, so whatever the peer is sent is durable here.
+   * Makes this node's copy and the peer's equal: merges the peer's into the local one, and sends
+   * back what the peer lacks. Everything goes through the replica, so whatever the peer is sent is
+   * durable here.
    */
   #transfer(plan: ExchangePlan, difference: Difference, done: (outcome: Transfer) => void): void {
     const { key, there } = difference
@@ -245,7 +256,8 @@ export class Exchanges {
             )
         })
       }
-      // An exchange for a large N has peers that are no homes of most keys. They may neither change a copy nor be sent one.
+      // An exchange for a large N has peers that are no homes of most keys. They may neither change
+      // a copy nor be sent one.
       senders.admit({ from: peer, key, record: theirs, background: true }, (refusal) =>
         refusal === undefined
           ? replica.write(key, { record: theirs, from: peer }, { stored, refused: failed })
@@ -259,9 +271,10 @@ export class Exchanges {
   }
 
   /**
-   * Handles an object that may have lowered its N. The peer may then hold a later version under the lower N, which no exchange would show to this node. So
-   * this node asks the peer, and fetches that version. If the peer withholds it, this node is no longer a home, and drops its copy. A stand-in keeps its
-   * copy: the peer may refuse it merely because it sees fewer nodes down.
+   * Handles an object that may have lowered its N. The peer may then hold a later version under the
+   * lower N, which no exchange would show to this node. So this node asks the peer, and fetches
+   * that version. If the peer withholds it, this node is no longer a home, and drops its copy. A
+   * stand-in keeps its copy: the peer may refuse it merely because it sees fewer nodes down.
    */
   #followLowerN(
     { peer, n }: ExchangePlan,

@@ -1,9 +1,11 @@
-// On an open network, pings the neighbours that may leave at any moment, so that their copies are restored within seconds. An object is lost when all its
-// homes fail before that repair, so the risk falls with the square of the repair time. The network's own heartbeats would take half a minute to notice a
-// silent node.
+// On an open network, pings the neighbours that may leave at any moment, so that their copies are
+// restored within seconds. An object is lost when all its homes fail before that repair, so the
+// risk falls with the square of the repair time. The network's own heartbeats would take half a
+// minute to notice a silent node.
 //
-// On a slow link a ping waits behind large messages. So a late answer only makes a stand-in fetch the node's copies. The node does not count
-// as down, which would fail the requests that wait for it.
+// On a slow link a ping waits behind large messages. So a late answer only makes a stand-in fetch
+// the node's copies. The node does not count as down, which would fail the requests that wait for
+// it.
 import type { Deadline, Millis, NodeId, Ranges } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { type HomeRanges, quickly } from './home-ranges.ts'
@@ -19,7 +21,10 @@ export class FailureDetector {
   readonly #unheard = new Set<NodeId>()
   /** The unheard nodes whose time is up. */
   readonly #silent = new Set<NodeId>()
-  /** Ticks alternate: true after the one that pings, false after the one that looks who has answered. */
+  /**
+   * Ticks alternate: true after the one that pings, false after the one that looks who has
+   * answered.
+   */
   #isAwaiting = false
   #nextAt: Millis = 0
 
@@ -37,7 +42,8 @@ export class FailureDetector {
       views.flatMap((ranges) => ranges.of(n + 1).flatMap((range) => range.homes))
     )
     this.#watched = [...homes].filter((node) => node !== self && standings.mayVanish(node))
-    // A silent node that is no longer watched is counted as up again. From now on only the failure detector judges it.
+    // A silent node that is no longer watched is counted as up again. From now on only the failure
+    // detector judges it.
     for (const node of this.#silent)
       if (!homes.has(node) && this.#silent.delete(node) && !isDown(node))
         this.#init.homeRanges.up(node, now)

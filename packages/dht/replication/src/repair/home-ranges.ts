@@ -1,10 +1,14 @@
-// Computes the key ranges that this node is a home of, that is, for which it is one of the N replicas. This is for XOR placement, in which
-// those are the nodes nearest to the key. No node knows the whole placement, so each computes its ranges from the nodes that it knows, in
-// three steps:
+// Computes the key ranges that this node is a home of, that is, for which it is one of the N
+// replicas. This is for XOR placement, in which those are the nodes nearest to the key. No node
+// knows the whole placement, so each computes its ranges from the nodes that it knows, in three
+// steps:
 //
-//   HomeRanges    which neighbours count at the moment (one that has been down for a while is skipped)
-//   XorRanges     the ranges of keys of which this node is one of the N nearest, and the other homes of each
-//   gapsBetween   the rest of the key space: copies there are leftovers, to be garbage-collected (leftovers.ts)
+//   HomeRanges    which neighbours count at the moment (one that has been down for a while is
+//                 skipped)
+//   XorRanges     the ranges of keys of which this node is one of the N nearest, and the other
+//                 homes of each
+//   gapsBetween   the rest of the key space: copies there are leftovers, to be garbage-collected
+//                 (leftovers.ts)
 import {
   type Cancel,
   type Deadline,
@@ -32,13 +36,17 @@ import type { ReplicationOptions } from '../options.ts'
 type HomeRangesOptions = Pick<ReplicationOptions, 'standInAfterMs'>
 
 /**
- * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good (`mayVanish`), and is the interval of its pings (failure-detector.ts).
+ * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good
+ * (`mayVanish`), and is the interval of its pings (failure-detector.ts).
  */
 export function quickly({ standInAfterMs }: HomeRangesOptions): Millis {
   return Math.ceil(standInAfterMs / 5)
 }
 
-/** Neighbours that return are counted again in one batch after this time, because after a partition many return at once. */
+/**
+ * Neighbours that return are counted again in one batch after this time, because after a partition
+ * many return at once.
+ */
 const BATCH_MS = 250
 
 /**
@@ -46,10 +54,11 @@ const BATCH_MS = 250
  *
  *   up ──► down ──standInAfterMs──► skipped ──► up again ──BATCH_MS──► counted in
  *
- * The overlay is slow to forget a node that is gone, so that a node which merely restarts stays a home. Meanwhile readers turn to the next
- * node in the list, which lacks whatever was written before. So a neighbour that is down for `standInAfterMs` is skipped here, long before
- * the overlay forgets it. The next node then counts itself a home, compares with the others, and gets the copies. When the first one is
- * back, it is a home again, and those copies are leftovers.
+ * The overlay is slow to forget a node that is gone, so that a node which merely restarts stays a
+ * home. Meanwhile readers turn to the next node in the list, which lacks whatever was written
+ * before. So a neighbour that is down for `standInAfterMs` is skipped here, long before the overlay
+ * forgets it. The next node then counts itself a home, compares with the others, and gets the
+ * copies. When the first one is back, it is a home again, and those copies are leftovers.
  */
 export class HomeRanges {
   readonly #self: NodeId
@@ -65,7 +74,8 @@ export class HomeRanges {
 
   /**
    * @param changed gets the new ranges, and those that there would be if no node were skipped
-   * @param presenceChanged gets the neighbours that are up, and the time at which the ranges will follow
+   * @param presenceChanged gets the neighbours that are up, and the time at which the ranges will
+   *   follow
    */
   constructor(
     self: NodeId,
@@ -145,7 +155,10 @@ export class HomeRanges {
   }
 }
 
-/** The maximum number of ranges for one N. At this limit, the exchanges with one other home take 64 RPCs. */
+/**
+ * The maximum number of ranges for one N. At this limit, the exchanges with one other home take 64
+ * RPCs.
+ */
 const MAX_RANGES = 4_096
 
 interface PositionedNode {
@@ -167,21 +180,26 @@ interface Part {
 /**
  * The ranges of this node, for each N.
  *
- * By XOR distance, keys with a common prefix rank two nodes alike if the nodes differ within that prefix. So the key space is halved, bit
- * by bit, until the *set* of the N nearest nodes is the same for all keys of a part. A node is "open" while it is undecided whether it is
- * in that set. In each half, the open nodes whose next bit matches the keys' are nearer than the other open ones. Their count decides:
+ * By XOR distance, keys with a common prefix rank two nodes alike if the nodes differ within that
+ * prefix. So the key space is halved, bit by bit, until the *set* of the N nearest nodes is the
+ * same for all keys of a part. A node is "open" while it is undecided whether it is in that set. In
+ * each half, the open nodes whose next bit matches the keys' are nearer than the other open ones.
+ * Their count decides:
  *
  *   as many as are still needed   the range is found
  *   more                          only they stay open
  *   fewer                         they are all among the N nearest, and the others stay open
  *
- * A part is dropped as soon as this node cannot be among its N nearest, so the work is proportional to the ranges found.
+ * A part is dropped as soon as this node cannot be among its N nearest, so the work is proportional
+ * to the ranges found.
  *
- * If all N homes of a range run on one machine, the range is divided further by the nearest node elsewhere, its outsider.
+ * If all N homes of a range run on one machine, the range is divided further by the nearest node
+ * elsewhere, its outsider.
  *
- * Among random nodes a few dozen ranges are usual. Two nodes that share many bits cut the space around them into many ranges, because which
- * of them is the N-th alternates with the next bit of the key. An attacker who chooses node ids could make a million. So there is a limit.
- * Keys beyond it are not compared here: reads repair them, and nothing of them is dropped.
+ * Among random nodes a few dozen ranges are usual. Two nodes that share many bits cut the space
+ * around them into many ranges, because which of them is the N-th alternates with the next bit of
+ * the key. An attacker who chooses node ids could make a million. So there is a limit. Keys beyond
+ * it are not compared here: reads repair them, and nothing of them is dropped.
  */
 export class XorRanges implements Ranges {
   readonly #self: NodeId
@@ -207,7 +225,10 @@ export class XorRanges implements Ranges {
     return this.#isLarge ? this.of(n) : this.find(n, () => true)
   }
 
-  /** A node knows only a part of a large network, so it also goes by how close its neighbours are. The factor of two allows for chance. */
+  /**
+   * A node knows only a part of a large network, so it also goes by how close its neighbours are.
+   * The factor of two allows for chance.
+   */
   get #isLarge(): boolean {
     const own = this.#nodes.find(({ id }) => id === this.#self)
     const radius = (KEY_SPACE_END * REPLICAS) / (2 * SURVEYED_NODES)
@@ -224,11 +245,15 @@ export class XorRanges implements Ranges {
       ?.outsider
   }
 
-  /** @param isWanted whether ranges with these homes are wanted. Also called with the candidates of an undecided part, to prune it. */
+  /**
+   * @param isWanted whether ranges with these homes are wanted. Also called with the candidates of
+   *   an undecided part, to prune it.
+   */
   find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
     const found: Range[] = []
     const crowds = this.#crowds(n)
-    // A part that may lie wholly on one machine is not pruned, because its outsider may be a wanted node.
+    // A part that may lie wholly on one machine is not pruned, because its outsider may be a wanted
+    // node.
     const mayBeOn = (crowd: ReadonlySet<NodeId>, { nearer, open }: Part): boolean =>
       nearer.every((id) => crowd.has(id)) &&
       nearer.length + open.filter(({ id }) => crowd.has(id)).length >= n
@@ -244,7 +269,8 @@ export class XorRanges implements Ranges {
       (range) => {
         const crowd = crowds.find((crowd) => range.homes.every((id) => crowd.has(id)))
         if (crowd === undefined) return void (isWanted(range.homes) && found.push(range))
-        // All homes share a machine. The prefix narrows the other nodes down to the candidates for the outsider, which is then found as one more home.
+        // All homes share a machine. The prefix narrows the other nodes down to the candidates for
+        // the outsider, which is then found as one more home.
         const { prefix, bits, homes } = range
         let open: readonly PositionedNode[] = this.#nodes.filter(({ id }) => !crowd.has(id))
         for (let at = 0; at < bits; at++) {
@@ -261,7 +287,10 @@ export class XorRanges implements Ranges {
     return found
   }
 
-  /** The nodes of each machine (a crowd) that has enough of them to be all `n` homes of a key. Empty if there is only one machine. */
+  /**
+   * The nodes of each machine (a crowd) that has enough of them to be all `n` homes of a key. Empty
+   * if there is only one machine.
+   */
   #crowds(n: number): ReadonlySet<NodeId>[] {
     const machines = Map.groupBy(this.#machines.keys(), (id) => this.#machines.get(id))
     if (n < 2 || machines.size < 2) return []
@@ -292,8 +321,9 @@ export class XorRanges implements Ranges {
     }
   }
 
-  // Some nodes lie so close together that even the longest prefix does not tell which is nearer. Then the order at the part's first key
-  // stands for all its keys. If that is wrong for a key, it is compared with one node that is not a home, and nothing is lost.
+  // Some nodes lie so close together that even the longest prefix does not tell which is nearer.
+  // Then the order at the part's first key stands for all its keys. If that is wrong for a key, it
+  // is compared with one node that is not a home, and nothing is lost.
   #nearestOf(open: readonly PositionedNode[], prefix: number, bits: number): NodeId[] {
     const start = prefix * 2 ** (32 - bits)
     return nearestTo(start, open, ({ word }) => word).map(({ id }) => id)
@@ -324,7 +354,8 @@ export function gapsBetween(ranges: readonly Range[]): Region[] {
   const gaps: Region[] = []
   let at = 0
   for (const { prefix, bits } of ranges) {
-    // A range may be smaller than the smallest region. Then the whole region counts as this node's own.
+    // A range may be smaller than the smallest region. Then the whole region counts as this node's
+    // own.
     const own = regionOf(prefix, bits)
     cover(at, regionStart(own), gaps)
     at = Math.max(at, regionStart(own) + 2 ** (32 - regionBits(own)))

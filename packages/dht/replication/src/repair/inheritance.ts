@@ -1,17 +1,24 @@
-// Tells new homes which keys may still exist at nodes that are missing. outages.ts calls that a doubt. A new home has never met the missing nodes, and would
-// otherwise answer "not found" for those keys.
+// Tells new homes which keys may still exist at nodes that are missing. outages.ts calls that a
+// doubt. A new home has never met the missing nodes, and would otherwise answer "not found" for
+// those keys.
 //
-// Each node sends its doubts to its neighbours (its "heirs"): which nodes are missing, since when, and which ranges of keys ("spans") they held.
+// Each node sends its doubts to its neighbours (its "heirs"): which nodes are missing, since when,
+// and which ranges of keys ("spans") they held.
 //
-// In a private cluster the receiver believes a doubt at once. On an open network the sender (the "teller") may lie, so its doubt is only a claim:
+// In a private cluster the receiver believes a doubt at once. On an open network the sender (the
+// "teller") may lie, so its doubt is only a claim:
 //
-//   unjudged   The receiver has just joined, and knows too few neighbours. For now it believes the whole claim.
-//   judged     The receiver believes the claim only for the keys of which the teller is a home, or was one before newer nodes joined. A lie
-//              about those keys gains nothing, because their home could make requests for them fail anyway.
-//   expired    After CLAIM_MS the claim is dropped. The part that was believed stays, as a doubt of the receiver's own.
+//   unjudged   The receiver has just joined, and knows too few neighbours. For now it believes the
+//              whole claim.
+//   judged     The receiver believes the claim only for the keys of which the teller is a home, or
+//              was one before newer nodes joined. A lie about those keys gains nothing, because
+//              their home could make requests for them fail anyway.
+//   expired    After CLAIM_MS the claim is dropped. The part that was believed stays, as a doubt of
+//              the receiver's own.
 //
-// To judge a claim, the receiver must therefore know which neighbours are newer than the teller. Nodes that join together cannot see that of each
-// other. So a newcomer that receives a claim tells its neighbours that it is new.
+// To judge a claim, the receiver must therefore know which neighbours are newer than the teller.
+// Nodes that join together cannot see that of each other. So a newcomer that receives a claim tells
+// its neighbours that it is new.
 import {
   ARRIVAL_MS,
   CLAIM_MS,
@@ -54,7 +61,10 @@ export interface Placed {
   readonly word: Word
 }
 
-/** A doubt that an untrusted node has told. `#judge` cuts it down to the keys for which that node is believed. */
+/**
+ * A doubt that an untrusted node has told. `#judge` cuts it down to the keys for which that node is
+ * believed.
+ */
 interface Claim {
   readonly teller: Placed
   readonly doubt: Doubt
@@ -65,8 +75,9 @@ interface Claim {
 export interface InheritanceInit {
   readonly self: NodeId
   readonly options: PeerRules
-  // `isNew`: a node's keys may still be at their former homes. `isLatecomer`: it is new, and does not merely seem so because this node is.
-  // `leaving`: the former homes that are handing over their copies.
+  // `isNew`: a node's keys may still be at their former homes. `isLatecomer`: it is new, and does
+  // not merely seem so because this node is. `leaving`: the former homes that are handing over
+  // their copies.
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer' | 'cameAfter' | 'leaving'>
   /** Whether the node has had neighbours before this start. */
   readonly isRestarted: boolean
@@ -83,10 +94,10 @@ export interface InheritanceInit {
 
 /**
  * A notice about outages. It is sent as a `failed` message with the id 0, which answers no RPC
- * (packages/dht/model/wire.md). The kinds: `left`, the sender has handed over its copies; `lost`, an operator
- * has given up the missing nodes; `ask` and `tell`, a request for advice and its response
- * (outages/advice.ts); `doubt`, one doubt; `new`, the sender is a newcomer; `volatile`, it has no data
- * folder.
+ * (packages/dht/model/wire.md). The kinds: `left`, the sender has handed over its copies; `lost`,
+ * an operator has given up the missing nodes; `ask` and `tell`, a request for advice and its
+ * response (outages/advice.ts); `doubt`, one doubt; `new`, the sender is a newcomer; `volatile`, it
+ * has no data folder.
  */
 export function notice(
   kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new' | 'volatile',
@@ -102,7 +113,9 @@ export const DOUBTS_OF_A_NODE = 16
 /** The maximum number of spans in a doubt: as many as fit into a detail of a failure. */
 export const SPANS = 250
 
-/** The limit on remembered claims, and on remembered neighbours that have said that they are new. */
+/**
+ * The limit on remembered claims, and on remembered neighbours that have said that they are new.
+ */
 const TELLERS = 256
 
 export class Inheritance {
@@ -111,7 +124,9 @@ export class Inheritance {
   #present: readonly Placed[] = []
   /** The nearest homes, and the doubts that each was told. */
   #heirs = new Map<NodeId, readonly string[]>()
-  /** When the next `tick` is due. Undefined if there are no doubts to send and no claims to judge. */
+  /**
+   * When the next `tick` is due. Undefined if there are no doubts to send and no claims to judge.
+   */
   #passAt: Millis | undefined
   #claims: Claim[] = []
   /** Until when each neighbour counts as new, because it has said so. */
@@ -125,7 +140,10 @@ export class Inheritance {
     this.#init = init
   }
 
-  /** The homes that are up have changed. @param near those of them that are told this node's doubts */
+  /**
+   * The homes that are up have changed.
+   * @param near those of them that are told this node's doubts
+   */
   update(present: readonly Placed[], near: readonly Placed[]): void {
     const { self, send } = this.#init
     const others = near.filter(({ id }) => id !== self)
@@ -146,13 +164,17 @@ export class Inheritance {
     this.#passAt ??= this.#init.now() + ARRIVAL_MS
   }
 
-  /** The claims that came before this node knew enough neighbours to judge them. They hold until it does. */
+  /**
+   * The claims that came before this node knew enough neighbours to judge them. They hold until it
+   * does.
+   */
   get unjudged(): Doubt[] {
     return this.#claims.flatMap(({ doubt, isJudged }) => (isJudged ? [] : doubt))
   }
 
   /**
-   * Handles a `doubt` notice: inherits the doubt from a trusted node, and otherwise keeps it as a claim.
+   * Handles a `doubt` notice: inherits the doubt from a trusted node, and otherwise keeps it as a
+   * claim.
    * @param word undefined if this node has not known the sender as a home
    */
   claimed(from: NodeId, word: Word | undefined, details: Failure['details']): void {
@@ -186,7 +208,10 @@ export class Inheritance {
     this.#claims = []
   }
 
-  /** Handles a `new` notice. Tellers may then count as former homes of more keys, so the claims are judged again. */
+  /**
+   * Handles a `new` notice. Tellers may then count as former homes of more keys, so the claims are
+   * judged again.
+   */
   saidNew(node: NodeId): void {
     if (!this.#heirs.has(node) || this.#newcomers.get(node) !== undefined) return
     this.#newcomers.set(node, this.#init.now() + TRANSITION_MS)
@@ -205,7 +230,10 @@ export class Inheritance {
     this.passOn(ARRIVAL_MS)
   }
 
-  /** Tells each neighbour the doubts that it has not been told. @param settledMs doubts and neighbours that are newer than this are skipped */
+  /**
+   * Tells each neighbour the doubts that it has not been told.
+   * @param settledMs doubts and neighbours that are newer than this are skipped
+   */
   passOn(settledMs: Millis): void {
     const { tenures, now, wall, send } = this.#init
     const doubts = this.#init.doubts(settledMs)
@@ -228,7 +256,10 @@ export class Inheritance {
     }
   }
 
-  /** Inherits the part of each claim that lies in the teller's own ranges. Those are computed without the nodes that joined after the teller. */
+  /**
+   * Inherits the part of each claim that lies in the teller's own ranges. Those are computed
+   * without the nodes that joined after the teller.
+   */
   #judge(claims: readonly Claim[]): void {
     const { self, standings, n, inherit, now } = this.#init
     if (this.#isWithin(ARRIVAL_MS)) return
@@ -259,7 +290,10 @@ export class Inheritance {
   }
 }
 
-/** Parses what `passOn` has sent, such as `{ ageMs: 9000, homes: '17 42 99', keys: '0 8 16 20' }`: two bounds for each span. Undefined if it is malformed. */
+/**
+ * Parses what `passOn` has sent, such as `{ ageMs: 9000, homes: '17 42 99', keys: '0 8 16 20' }`:
+ * two bounds for each span. Undefined if it is malformed.
+ */
 function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined {
   const numbers = (text: unknown): number[] => String(text).split(' ').map(Number)
   const [ageMs, missing, bounds] = [

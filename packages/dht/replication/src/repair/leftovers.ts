@@ -1,19 +1,24 @@
-// Slowly finds and drops leftovers: copies of keys that this node is not (or no longer) a home of. A key's homes are the N nodes that should store it.
-// A leftover remains when a nearer node has joined, or when this node stood in for a home and has handed the copy over.
+// Slowly finds and drops leftovers: copies of keys that this node is not (or no longer) a home of.
+// A key's homes are the N nodes that should store it. A leftover remains when a nearer node has
+// joined, or when this node stood in for a home and has handed the copy over.
 //
 // Each copy is checked separately, in this order:
-//   1. Does a hint protect it, or a lease on an extra copy that the object has chosen (leases/leases.ts)? Then it stays.
+//   1. Does a hint protect it, or a lease on an extra copy that the object has chosen
+//      (leases/leases.ts)? Then it stays.
 //   2. Which nodes are its homes, and are all of them up?
-//   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy knows (vouching.ts)?
-//   4. Are the homes likely to stay (`hasProved`)? If not, the copy is kept in case they go, unless they have superseded it: then it could
-//      bring back a deleted object.
+//   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy
+//      knows (vouching.ts)?
+//   4. Are the homes likely to stay (`hasProved`)? If not, the copy is kept in case they go, unless
+//      they have superseded it: then it could bring back a deleted object.
 //   5. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
 //
-// If all homes share a machine, the nearest node elsewhere, the outsider, keeps an additional copy (home-ranges.ts). Such copies are checked
-// seldom, and stay unless they are superseded. They need the check, because homes that do not know of the outsider would never send it a deletion.
+// If all homes share a machine, the nearest node elsewhere, the outsider, keeps an additional copy
+// (home-ranges.ts). Such copies are checked seldom, and stay unless they are superseded. They need
+// the check, because homes that do not know of the outsider would never send it a deletion.
 //
-// A node that leaves the overlay (`isVisitor`) cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
+// A node that leaves the overlay (`isVisitor`) cannot wait for any of that. All its copies are
+// leftovers, and go to the nearest nodes that are up.
 import {
   COMPARED_REGIONS,
   type Deadline,
@@ -45,7 +50,10 @@ export interface LeftoversInit extends BackgroundParts {
 /** Keys of one page of a listing, which is all that a sweep keeps in memory. */
 const PAGE_KEYS = 256
 
-/** A sweep that has dropped many copies is repeated after this time, for those that their homes were just fetching. */
+/**
+ * A sweep that has dropped many copies is repeated after this time, for those that their homes were
+ * just fetching.
+ */
 const REPEAT_MS = 1_000
 
 /** A copy that may be dropped. */
@@ -60,7 +68,10 @@ export class Leftovers {
   #ranges: Ranges | undefined
   /** No sweep is due until the ranges are known. */
   #sweepAt: Millis = Number.POSITIVE_INFINITY
-  /** When to check the copies that this node keeps as the outsider. `#sweepAt` is for the other leftovers. */
+  /**
+   * When to check the copies that this node keeps as the outsider. `#sweepAt` is for the other
+   * leftovers.
+   */
   #reclaimAt: Millis = Number.POSITIVE_INFINITY
   readonly #listings: Listing[] = []
   readonly #candidates: Candidate[] = []
@@ -75,8 +86,9 @@ export class Leftovers {
   }
 
   /**
-   * The key ranges that this node is a home of have changed, so some copies may be leftovers now. The sweep waits a quarter to a half of
-   * its interval, so that anti-entropy moves the copies first.
+   * The key ranges that this node is a home of have changed, so some copies may be leftovers now.
+   * The sweep waits a quarter to a half of its interval, so that anti-entropy moves the copies
+   * first.
    */
   rangesChanged(ranges: Ranges): void {
     const { now, options, prng } = this.#init
@@ -198,12 +210,14 @@ export class Leftovers {
   #check(candidate: Candidate): void {
     const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
     const { key, n } = candidate
-    // A protected copy is still checked, though not dropped, if it may differ from the homes': a leased copy that is ahead, or a hinted one that is stuck.
+    // A protected copy is still checked, though not dropped, if it may differ from the homes': a
+    // leased copy that is ahead, or a hinted one that is stuck.
     if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.needsCheck(key))
       return this.#done(candidate)
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)
-      // A list with fewer than N homes that lacks this node comes from a node that does not know the neighbourhood.
+      // A list with fewer than N homes that lacks this node comes from a node that does not know
+      // the neighbourhood.
       const isShort = homes.length < n && this.#ranges?.complete !== true && !isVisitor()
       if (homes.length === 0 || isShort || homes.includes(self)) return this.#done(candidate)
       const up = homes.filter((home) => !isDown(home))
@@ -221,7 +235,8 @@ export class Leftovers {
     return !isVisitor() && (handoff.hints.keeps(key) || leases.holds(key))
   }
 
-  // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it, or it is obsolete.
+  // If some homes are down, the others are still given what they lack. The copy is dropped only
+  // when all homes have it, or it is obsolete.
   #askHomes(
     candidate: Candidate,
     homes: readonly NodeId[],
@@ -244,7 +259,8 @@ export class Leftovers {
           }
           if (confirmation === 'no' || down > 0) return this.#done(candidate)
           if (confirmation === 'unknown') return this.#confirmHomes(candidate, homes, record, true)
-          // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
+          // A leftover that no home has superseded is still of use: at the outsider, and while the
+          // homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !isVisitor()
           if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done(candidate)
           if (isReserve && !homes.every((home) => standings.hasProved(home)))
@@ -255,8 +271,9 @@ export class Leftovers {
     })
   }
 
-  // A node may have become a home while the others were asked. It has not vouched, so the copy stays until the next sweep. The copy also
-  // stays if the lookup took long: this process may have been paused, and the homes may have changed since.
+  // A node may have become a home while the others were asked. It has not vouched, so the copy
+  // stays until the next sweep. The copy also stays if the lookup took long: this process may have
+  // been paused, and the homes may have changed since.
   #confirmHomes(
     candidate: Candidate,
     homes: readonly NodeId[],

@@ -1,8 +1,10 @@
-// Keeps a node that was away for a long time from bringing deleted objects back. Tombstones are purged after the grace time
-// (replica/grace.ts), so a node that was away for longer may hold objects whose deletion no other node remembers.
+// Keeps a node that was away for a long time from bringing deleted objects back. Tombstones are
+// purged after the grace time (replica/grace.ts), so a node that was away for longer may hold
+// objects whose deletion no other node remembers.
 //
-// A node is away while it does not run, and while it hears from no other node. `Absence` detects that the node was away. Its copies are
-// then "in doubt", and `Quarantine` checks each of them with the key's other replicas (homes) before it is used.
+// A node is away while it does not run, and while it hears from no other node. `Absence` detects
+// that the node was away. Its copies are then "in doubt", and `Quarantine` checks each of them with
+// the key's other replicas (homes) before it is used.
 import {
   clientTimeOf,
   type Deadline,
@@ -21,20 +23,29 @@ import type { LongAbsence, UptimeRecord } from '../effects.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type Survey, type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
-/** The node writes an uptime record to its disk this often, or more often if the grace time is short. */
+/**
+ * The node writes an uptime record to its disk this often, or more often if the grace time is
+ * short.
+ */
 const UPTIME_EVERY_MS = 3_600_000
 const UPTIME_WRITES_PER_GRACE = 16
 
 /** After a pause, the node receives its whole backlog within this time. */
 const BACKLOG_MS = 5_000
 
-/** A node that was cut off has found its neighbours again after this time. Until then it may believe that it shares no keys with anybody. */
+/**
+ * A node that was cut off has found its neighbours again after this time. Until then it may believe
+ * that it shares no keys with anybody.
+ */
 const NEIGHBOURS_MS = 10_000
 
 /** A node may still receive messages for this long after its own have stopped arriving. */
 const LAST_MESSAGES_MS = 1_000
 
-/** A node counts as alone once it has heard from no other node for this share of the grace time. Shorter absences can add up. */
+/**
+ * A node counts as alone once it has heard from no other node for this share of the grace time.
+ * Shorter absences can add up.
+ */
 const ALONE_SHARE = 1 / 4
 
 export interface AbsenceInit {
@@ -45,7 +56,10 @@ export interface AbsenceInit {
   readonly known: UptimeRecord | undefined
   /** Whether this node may hold copies of keys that it is not a home of. */
   readonly hasLeftovers: () => boolean
-  /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
+  /**
+   * A long absence was noticed, or has ended. What was learned about the copies until now no longer
+   * counts.
+   */
   readonly doubted: () => void
   /** The node has resumed after a pause. */
   readonly resumed: () => void
@@ -54,18 +68,22 @@ export interface AbsenceInit {
 }
 
 /**
- * Detects that this node was away. The node periodically writes an uptime record to its disk. After a start, the last record tells how long
- * it was away. The same holds after the clock has jumped: the machine slept, or the process was paused. The record also says when the node
- * last heard from another one, and whether its copies are still in doubt, so that a restart hides neither.
+ * Detects that this node was away. The node periodically writes an uptime record to its disk. After
+ * a start, the last record tells how long it was away. The same holds after the clock has jumped:
+ * the machine slept, or the process was paused. The record also says when the node last heard from
+ * another one, and whether its copies are still in doubt, so that a restart hides neither.
  *
- * A paused process receives its backlog when it resumes, however old the messages are. That may include a copy of an object
- * whose tombstone has been purged. So for a while the node accepts no old copies of keys that it does not have, and the sender tries
- * again later. Answers to earlier RPCs may be just as old, so those RPCs are abandoned.
+ * A paused process receives its backlog when it resumes, however old the messages are. That may
+ * include a copy of an object whose tombstone has been purged. So for a while the node accepts no
+ * old copies of keys that it does not have, and the sender tries again later. Answers to earlier
+ * RPCs may be just as old, so those RPCs are abandoned.
  */
 export class Absence {
   readonly #init: AbsenceInit
-  // The fields of the uptime record, by the wall clock. `seenAt`: when the node last ran. `heardAt`: when it last heard from another one, if ever.
-  // `doubt`: the absence after which it has yet to compare its copies. The others are explained at `since`, `wasHomeOfAllLately` and `wasAloneAt`.
+  // The fields of the uptime record, by the wall clock. `seenAt`: when the node last ran.
+  // `heardAt`: when it last heard from another one, if ever. `doubt`: the absence after which it
+  // has yet to compare its copies. The others are explained at `since`, `wasHomeOfAllLately` and
+  // `wasAloneAt`.
   #since: Millis | undefined
   #seenAt: Millis | undefined
   #heardAt: Millis | undefined
@@ -107,7 +125,8 @@ export class Absence {
     this.#since ??= wall
     if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
     const heardAt = this.#heardAt ?? wall
-    // The node has been cut off. A doubt that began at `heardAt` or later covers this silence already.
+    // The node has been cut off. A doubt that began at `heardAt` or later covers this silence
+    // already.
     if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt)
       this.#beginDoubt(heardAt, true)
     this.#noteSilence(seenAt, wall)
@@ -138,18 +157,21 @@ export class Absence {
   /** A message of another node has arrived. To be called instead of `running`. */
   heard(now: Millis, wall: Millis): void {
     this.running(now, wall)
-    // A node that has never heard from another one has nothing to doubt, but it has been away ever since it was created.
+    // A node that has never heard from another one has nothing to doubt, but it has been away ever
+    // since it was created.
     const wasAway =
       this.#doubt !== undefined ||
       (this.#heardAt === undefined && wall - this.since > this.#init.graceMs)
-    // The first contact is recorded at once. After a crash, the node would otherwise believe that it has always been alone, and doubt nothing.
+    // The first contact is recorded at once. After a crash, the node would otherwise believe that
+    // it has always been alone, and doubt nothing.
     if (this.#heardAt === undefined && this.#nextWriteAt !== undefined) this.#nextWriteAt = now
     this.#heardAt = Math.max(this.#heardAt ?? wall, wall)
     if (this.#isInTouch) return
     this.#isInTouch = true
     this.#inTouchAt = now
     if (!wasAway) return
-    // This node has missed writes, so its lack of a key does not prove a deletion to others (survey.ts).
+    // This node has missed writes, so its lack of a key does not prove a deletion to others
+    // (survey.ts).
     this.#since = Math.max(this.#since ?? wall, wall)
     this.#init.doubted()
   }
@@ -159,7 +181,10 @@ export class Absence {
     this.#since = Math.max(this.#since ?? wall, wall)
   }
 
-  /** All copies were compared with the other homes. That does not count until the node is in touch with them again. */
+  /**
+   * All copies were compared with the other homes. That does not count until the node is in touch
+   * with them again.
+   */
   compared(now: Millis): void {
     if (this.knowsHomes(now)) this.#doubt = undefined
   }
@@ -171,8 +196,8 @@ export class Absence {
     )
   }
 
-  // Updates `#homeOfAllAt`. A node that is cut off is the home of every key, which must not count. So it has to hear from another node between two uptime
-  // records without leftovers.
+  // Updates `#homeOfAllAt`. A node that is cut off is the home of every key, which must not count.
+  // So it has to hear from another node between two uptime records without leftovers.
   #recordLeftovers(wall: Millis): void {
     const since = this.#tidyAt
     this.#tidyAt = this.#init.hasLeftovers() ? undefined : wall
@@ -180,7 +205,10 @@ export class Absence {
       this.#homeOfAllAt = wall
   }
 
-  /** Updates `#alone`: begins or extends the period while no other node is heard, and forgets it a grace time after its end. */
+  /**
+   * Updates `#alone`: begins or extends the period while no other node is heard, and forgets it a
+   * grace time after its end.
+   */
   #noteSilence(seenAt: Millis, wall: Millis): void {
     const { graceMs, writeMs } = this.#init
     if (this.#alone !== undefined && seenAt - this.#alone.until > graceMs) this.#alone = undefined
@@ -217,19 +245,26 @@ export class Absence {
     return this.#isInTouch
   }
 
-  /** Whether the node has been running, and has heard from no other node for longer than the grace time. */
+  /**
+   * Whether the node has been running, and has heard from no other node for longer than the grace
+   * time.
+   */
   get isCutOff(): boolean {
     return this.#doubt?.wasAwake === true && !this.#isInTouch
   }
 
-  /** Whether a version that this node wrote at `time` may have reached no other node before its latest return. */
+  /**
+   * Whether a version that this node wrote at `time` may have reached no other node before its
+   * latest return.
+   */
   wasAloneAt(time: Millis): boolean {
     return this.#alone !== undefined && this.#alone.from <= time && time <= this.#alone.until
   }
 
   /**
-   * Whether this node was a home of all its copies, and in touch with other nodes, less than the grace time ago. A deletion that its copies
-   * have missed came after that, so the tombstone still exists. After a long partition, this saves the writes of the node's side.
+   * Whether this node was a home of all its copies, and in touch with other nodes, less than the
+   * grace time ago. A deletion that its copies have missed came after that, so the tombstone still
+   * exists. After a long partition, this saves the writes of the node's side.
    */
   wasHomeOfAllLately(wall: Millis): boolean {
     return this.#homeOfAllAt !== undefined && wall - this.#homeOfAllAt < this.#init.graceMs
@@ -240,7 +275,9 @@ export class Absence {
     return now < this.#resumedAt + BACKLOG_MS
   }
 
-  /** Since when this node has been present without a long absence, and has had room for all copies. */
+  /**
+   * Since when this node has been present without a long absence, and has had room for all copies.
+   */
   get since(): Millis {
     return this.#since ?? Number.POSITIVE_INFINITY
   }
@@ -253,7 +290,10 @@ export class Absence {
 
 export interface QuarantineInit extends SurveyInit {
   readonly absence: Pick<Absence, 'doubt' | 'isCutOff' | 'isInTouch' | 'knowsHomes'>
-  /** Whether this node may have acknowledged a version of the record that no other node has received. */
+  /**
+   * Whether this node may have acknowledged a version of the record that no other node has
+   * received.
+   */
   readonly mayBeOnlyCopy: (record: ObjectRecord) => boolean
   /** Whether this node had never exchanged copies with the home before its absence. */
   readonly isStranger: (home: NodeId) => boolean
@@ -276,22 +316,28 @@ const UNSURE: Failure = {
 }
 
 /**
- * After a long absence, each older copy is in doubt until anti-entropy has compared everything. When such a copy is loaded, the other homes
- * are asked what they know of it (survey.ts). A witness is a home that would have the object unless it was deleted, but knows none of the
- * copy's versions. The first row that fits applies:
+ * After a long absence, each older copy is in doubt until anti-entropy has compared everything.
+ * When such a copy is loaded, the other homes are asked what they know of it (survey.ts). A witness
+ * is a home that would have the object unless it was deleted, but knows none of the copy's
+ * versions. The first row that fits applies:
  *
- *   a home confirms a version   The copy is as good as theirs, and merging does the rest. If a home knows that a version was superseded,
- *                               the copy is trusted this once: soon the homes may have forgotten that, too.
- *   enough witnesses            The object was probably deleted. The copy is set aside: it leaves the replica, but stays on the disk for
- *                               the operator, because it may also be the last one.
- *   not all homes answer        Nothing can be said about the key for now. That also holds just after the return, because the key may
- *                               have other homes by now.
- *   otherwise                   Nobody can have forgotten a deletion, as when the whole cluster was off. The copy stays.
+ *   a home confirms a version   The copy is as good as theirs, and merging does the rest. If a home
+ *                               knows that a version was superseded, the copy is trusted this once:
+ *                               soon the homes may have forgotten that, too.
+ *   enough witnesses            The object was probably deleted. The copy is set aside: it leaves
+ *                               the replica, but stays on the disk for the operator, because it may
+ *                               also be the last one.
+ *   not all homes answer        Nothing can be said about the key for now. That also holds just
+ *                               after the return, because the key may have other homes by now.
+ *   otherwise                   Nobody can have forgotten a deletion, as when the whole cluster was
+ *                               off. The copy stays.
  *
- * A home that doubts its own copy confirms nothing. But unless there is a witness, it spares this node the wait for homes that are down.
+ * A home that doubts its own copy confirms nothing. But unless there is a witness, it spares this
+ * node the wait for homes that are down.
  *
- * With W = 1, the node may have acknowledged writes by itself, during its absence or just before. It does not doubt those. And while it is
- * still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
+ * With W = 1, the node may have acknowledged writes by itself, during its absence or just before.
+ * It does not doubt those. And while it is still cut off, it serves its copies as it did before: it
+ * sends nothing to homes that are down.
  */
 export class Quarantine {
   readonly #init: QuarantineInit
@@ -327,8 +373,8 @@ export class Quarantine {
     // Only a signed deletion ends an owned key, and that is never forgotten.
     if (isOwned(key)) return false
     if (this.#init.mayBeOnlyCopy(record)) return false
-    // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the
-    // absence, too.
+    // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a
+    // little later is from before the absence, too.
     const cutoff = doubt.since + this.#init.options.graceMs / 2
     return (
       endOfLife(record) === undefined &&
@@ -341,17 +387,26 @@ export class Quarantine {
     return this.doubts(key, record) && this.#trusted.get(key) !== 'superseded'
   }
 
-  /** The record of a copy that the homes are being asked about. They get it if they ask, because they may be in doubt themselves. */
+  /**
+   * The record of a copy that the homes are being asked about. They get it if they ask, because
+   * they may be in doubt themselves.
+   */
   doubted(key: Key): ObjectRecord | undefined {
     return this.#doubted.get(key)
   }
 
-  /** Whether a superseded copy may still be on its way from this node. A home that has purged the tombstone meanwhile would take it in. */
+  /**
+   * Whether a superseded copy may still be on its way from this node. A home that has purged the
+   * tombstone meanwhile would take it in.
+   */
   get mayHaveSentSuperseded(): boolean {
     return this.#init.now() < this.#usedSupersededAt + BACKLOG_MS
   }
 
-  /** The disk has read a copy. The replica gets it at once, unless the other homes have to be asked first. */
+  /**
+   * The disk has read a copy. The replica gets it at once, unless the other homes have to be asked
+   * first.
+   */
   loaded(key: Key, copy: Copy): void {
     const { self, replica, preferences, now, n, absence, isDown } = this.#init
     if (!this.doubts(key, copy.record)) return replica.loaded(key, copy)
@@ -361,8 +416,8 @@ export class Quarantine {
       const others = list.slice(0, ownQuorum(copy.record)?.n ?? n).filter((home) => home !== self)
       const isUnreachable = others.every(isDown)
       const knowsHomes = absence.knowsHomes(now())
-      // A node that has just returned may not have met the homes yet. It serves the copy only while it
-      // hears from nobody, because it could otherwise pass it on.
+      // A node that has just returned may not have met the homes yet. It serves the copy only while
+      // it hears from nobody, because it could otherwise pass it on.
       if (list.length <= 1 && absence.isInTouch && !knowsHomes) this.#refuse(key)
       else if (others.length === 0) this.#trust(key, copy, knowsHomes ? 'good' : 'provisional')
       else if (isUnreachable && (absence.isCutOff || others.length < WITNESSES))

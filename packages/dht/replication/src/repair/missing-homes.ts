@@ -1,5 +1,6 @@
-// Says why a node refuses keys: which homes it waits for, until when, and what ends the wait. outages.ts decides that. The coordinator of a read may
-// never have met those homes, so the facts travel in the replica's answer.
+// Says why a node refuses keys: which homes it waits for, until when, and what ends the wait.
+// outages.ts decides that. The coordinator of a read may never have met those homes, so the facts
+// travel in the replica's answer.
 import {
   type Failure,
   type Millis,
@@ -60,7 +61,10 @@ export function writeIds(ids: readonly (NodeId | undefined)[]): string {
   return ids.slice(0, IDS).join(' ')
 }
 
-/** A peer's text ends up in logs and terminals, so anything that does not look like an id counts as unknown. */
+/**
+ * A peer's text ends up in logs and terminals, so anything that does not look like an id counts as
+ * unknown.
+ */
 export function readIds(text: string | number = ''): (NodeId | undefined)[] {
   return String(text)
     .split(' ', IDS)

@@ -1,11 +1,14 @@
 // Keeps this node from answering "not found" for a key whose copies are all on nodes that are down.
 //
-// Example: A, B and C are the homes of a key, and lose power together (an outage). This node becomes a home in their place, but has no copy. It must
-// answer that the key may exist (HOMES_MISSING): the key is "in doubt". The overlay cannot tell this, because it forgets a silent node within a minute,
-// and a restarted node knows only the nodes that it has met since. So this node remembers the former homes.
+// Example: A, B and C are the homes of a key, and lose power together (an outage). This node
+// becomes a home in their place, but has no copy. It must answer that the key may exist
+// (HOMES_MISSING): the key is "in doubt". The overlay cannot tell this, because it forgets a silent
+// node within a minute, and a restarted node knows only the nodes that it has met since. So this
+// node remembers the former homes.
 //
-// Whenever its neighbours change, the node saves the list of the homes before the change, called a view. A key is in doubt while all its homes in
-// some view are missing. This file passes changes of neighbours, notices from peers and the time to the parts in outages/:
+// Whenever its neighbours change, the node saves the list of the homes before the change, called a
+// view. A key is in doubt while all its homes in some view are missing. This file passes changes of
+// neighbours, notices from peers and the time to the parts in outages/:
 //
 //   neighbourhood.ts      the homes that are up now
 //   view.ts               one view, and what has become of each home in it
@@ -13,14 +16,16 @@
 //   waits.ts              which missing homes a key waits for, and until when
 //   deserted-buckets.ts   outages that are too large to appear in any view
 //   advice.ts             how a node that was away learns which missing homes were replaced
-//   doubts.ts             how a new home learns of outages from before its time. inheritance.ts, beside this file, sends them
+//   doubts.ts             how a new home learns of outages from before its time. inheritance.ts,
+//                         beside this file, sends them
 //   store-throttle.ts     when the views are written to disk
 //
 // These files identify a node by its "word": the first 32 bits of its position in the key space.
 //
 // Invariants:
 // 1. No doubt lasts longer than `outageMs` from the start of its view.
-// 2. Only this node's operator, or a node that may bypass handlers anyway, can declare all missing homes lost.
+// 2. Only this node's operator, or a node that may bypass handlers anyway, can declare all missing
+//    homes lost.
 import {
   type Deadline,
   earliest,
@@ -90,7 +95,10 @@ export class Outages {
   readonly #doubts: Doubts
   readonly #inheritance: Inheritance
   readonly #store: StoreThrottle
-  /** When an operator last declared the missing homes lost, by the wall clock. Earlier outages no longer count. */
+  /**
+   * When an operator last declared the missing homes lost, by the wall clock. Earlier outages no
+   * longer count.
+   */
   #givenUpAt = Number.NEGATIVE_INFINITY
   #lost: readonly Span[]
 
@@ -129,7 +137,10 @@ export class Outages {
 
   // ── queries ──
 
-  /** The missing nodes at which an object under this key may exist. Undefined if the key is not in doubt. */
+  /**
+   * The missing nodes at which an object under this key may exist. Undefined if the key is not in
+   * doubt.
+   */
   missingFor(key: Key): MissingHomes | undefined {
     return this.#waits.forKey(key, this.#inheritance.unjudged)
   }
@@ -191,7 +202,10 @@ export class Outages {
     this.#store.request()
   }
 
-  /** A volatile node hands nothing over when it leaves, and its copies cannot return. In a private cluster, its neighbours must not wait for it. */
+  /**
+   * A volatile node hands nothing over when it leaves, and its copies cannot return. In a private
+   * cluster, its neighbours must not wait for it.
+   */
   #announceIfVolatile(arrivals: readonly Placed[]): void {
     const { self, isVolatile, options, send } = this.#init
     if (!isVolatile || options.isOpenNetwork) return
@@ -266,7 +280,10 @@ export class Outages {
 
   // ── notices from peers ──
 
-  /** Handles a notice about outages (see `notice` in inheritance.ts for the kinds). Returns false for any other message. */
+  /**
+   * Handles a notice about outages (see `notice` in inheritance.ts for the kinds). Returns false
+   * for any other message.
+   */
   receive(from: NodeId, message: Message): boolean {
     if (
       message.type !== 'failed' ||

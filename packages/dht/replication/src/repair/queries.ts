@@ -1,5 +1,5 @@
-// The three questions that repair asks other nodes about their copies. replica/serving.ts answers them. Each `done` gets undefined if the
-// node refuses the question, or does not answer in time.
+// The three questions that repair asks other nodes about their copies. replica/serving.ts answers
+// them. Each `done` gets undefined if the node refuses the question, or does not answer in time.
 import {
   type Bits64,
   type CausalHistory,
@@ -15,8 +15,9 @@ import type { BackgroundParts, Parts } from '../parts.ts'
 import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
 
 /**
- * Compares the hash trees (replica/hash-tree.ts). `done` gets the node's sums of the parts of each region, or none for a region that is equal.
- * It also learns whether the node has found that it lacks many copies, and will fetch them itself.
+ * Compares the hash trees (replica/hash-tree.ts). `done` gets the node's sums of the parts of each
+ * region, or none for a region that is equal. It also learns whether the node has found that it
+ * lacks many copies, and will fetch them itself.
  */
 export function compareSums(
   { trees, rpcs, rpcDeadline }: Parts,

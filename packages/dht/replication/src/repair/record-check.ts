@@ -1,8 +1,10 @@
-// The scrubber: reads each stored copy periodically, because disk corruption is found only by reading, and a copy may go unread for years.
-// A damaged copy is handled as if a request had found it: it is replaced by an empty one, which anti-entropy fills (replica.ts, `disown`).
+// The scrubber: reads each stored copy periodically, because disk corruption is found only by
+// reading, and a copy may go unread for years. A damaged copy is handled as if a request had found
+// it: it is replaced by an empty one, which anti-entropy fills (replica.ts, `disown`).
 //
-// The copies are read one at a time, spread evenly over `checkEveryMs`, and later while there are many requests. The scrub goes round the
-// key space cell by cell. It begins at a random cell, so a node that is often restarted still reads all of its copies.
+// The copies are read one at a time, spread evenly over `checkEveryMs`, and later while there are
+// many requests. The scrub goes round the key space cell by cell. It begins at a random cell, so a
+// node that is often restarted still reads all of its copies.
 import { type Deadline, type Key, type Millis, regionOf } from '@halley/model'
 import type { Listing } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'

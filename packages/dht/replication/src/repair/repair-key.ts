@@ -1,5 +1,6 @@
-// Repairs one key now, for `halley repair KEY`. All its replicas (homes) are read, their records are merged, and each home that misses
-// versions is sent the result. Anti-entropy and read repair do the same eventually; this repair reports what it did.
+// Repairs one key now, for `halley repair KEY`. All its replicas (homes) are read, their records
+// are merged, and each home that misses versions is sent the result. Anti-entropy and read repair
+// do the same eventually; this repair reports what it did.
 import {
   EMPTY_RECORD,
   isEmptyRecord,

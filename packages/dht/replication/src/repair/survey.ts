@@ -1,16 +1,22 @@
-// Finds out whether an old copy belongs to an object that was deleted, when the tombstone has already been purged everywhere. It asks the
-// key's replicas (its homes) what they know of the copy. This is needed after a long absence of this node (long-absence.ts), and when it
-// has kept a copy for longer than tombstones are kept, which is the grace time (vouching.ts).
+// Finds out whether an old copy belongs to an object that was deleted, when the tombstone has
+// already been purged everywhere. It asks the key's replicas (its homes) what they know of the
+// copy. This is needed after a long absence of this node (long-absence.ts), and when it has kept a
+// copy for longer than tombstones are kept, which is the grace time (vouching.ts).
 //
-// A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
-//   - The home was already present when the copy was written, or when this node went away if that was later. A home that came after that
-//     may simply never have received the object. So may one that was away itself, has refused a copy for lack of room, or has seen
-//     all the key's former homes go together (outages.ts).
-//   - At least one such home has received the copy, as far as this node can tell. A home has not if this node still has a hint for it, or has
-//     been out of touch with it since before the write (contacts.ts).
-// A home may know the key but none of the copy's versions, because the object was created again since. Then it is a witness, too.
+// A home that knows none of the copy's versions is a witness that the object was deleted, but only
+// under two conditions:
+//   - The home was already present when the copy was written, or when this node went away if that
+//     was later. A home that came after that may simply never have received the object. So may one
+//     that was away itself, has refused a copy for lack of room, or has seen all the key's former
+//     homes go together (outages.ts).
+//   - At least one such home has received the copy, as far as this node can tell. A home has not if
+//     this node still has a hint for it, or has been out of touch with it since before the write
+//     (contacts.ts).
+// A home may know the key but none of the copy's versions, because the object was created again
+// since. Then it is a witness, too.
 //
-// Only the writes of clients count, because a node that is cut off may go on ticking (model/src/record/lineage.ts).
+// Only the writes of clients count, because a node that is cut off may go on ticking
+// (model/src/record/lineage.ts).
 import {
   clientTimeOf,
   covers,
@@ -51,7 +57,10 @@ export interface Survey {
 }
 
 export interface SurveyInit extends Parts {
-  /** Whether the home may never have received this node's copy of the key, which was written at that time. Without a key, hints do not count. */
+  /**
+   * Whether the home may never have received this node's copy of the key, which was written at that
+   * time. Without a key, hints do not count.
+   */
   readonly mayHaveMissed: (home: NodeId, key: Key | undefined, writtenAt: Millis) => boolean
 }
 

@@ -1,39 +1,50 @@
-// Decides whether this node may drop its copy of a key. The key's homes are the N nodes that should store it. The copy may go only if every
-// other home vouches for it: the home confirms that it durably knows all that the copy knows, *as a home*. A node that does not consider
-// itself a home may be about to drop its own copy, and then two nodes would each rely on the other.
+// Decides whether this node may drop its copy of a key. The key's homes are the N nodes that should
+// store it. The copy may go only if every other home vouches for it: the home confirms that it
+// durably knows all that the copy knows, *as a home*. A node that does not consider itself a home
+// may be about to drop its own copy, and then two nodes would each rely on the other.
 //
-// A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
-// vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.
-// On an open network the home may neither show its copy nor take this one. It then vouches if it knows all the copy's versions.
+// A home that misses versions receives the copy, and is asked again. If it still does not vouch, it
+// has pruned entries of the version vector that this copy still has. This node then merges that
+// home's copy and prunes the same entries, so that the next attempt succeeds. On an open network
+// the home may neither show its copy nor take this one. It then vouches if it knows all the copy's
+// versions.
 //
-// On an open network, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses the copy need
-// not vouch, if another home knows of later writes.
+// On an open network, the former homes of an object that has lowered its N refuse outdated copies.
+// So a home beyond the default N that refuses the copy need not vouch, if another home knows of
+// later writes.
 //
-// All homes may refuse the copy as "late", because this node has not been a replica lately (replica/senders.ts). If the copy has the only trace of a write,
-// its unknown versions are written again as a separate object under the same key (a rival): with new dots and another incarnation id. So they supersede
-// nothing, and onMerge can merge them.
+// All homes may refuse the copy as "late", because this node has not been a replica lately
+// (replica/senders.ts). If the copy has the only trace of a write, its unknown versions are written
+// again as a separate object under the same key (a rival): with new dots and another incarnation
+// id. So they supersede nothing, and onMerge can merge them.
 //
-// A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
+// A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it
+// already, or never had it, vouches.
 //
-// If a record has to stay, as when a home is full, and is half as old as the grace time, it merges the copy of a home that is ahead. It thus learns of a
-// deletion while the tombstone still exists.
+// If a record has to stay, as when a home is full, and is half as old as the grace time, it merges
+// the copy of a home that is ahead. It thus learns of a deletion while the tombstone still exists.
 //
-// A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
-// (survey.ts) before any of them is sent the copy. A witness is a home that should have the object, but knows none of the copy's versions.
+// A record older than the grace time may belong to an object whose tombstone has been purged. All
+// homes are asked what they know (survey.ts) before any of them is sent the copy. A witness is a
+// home that should have the object, but knows none of the copy's versions.
 //
-//   no home knows it, two witnesses    The object was probably deleted: the copy is set aside for the operator.
+//   no home knows it, two witnesses    The object was probably deleted: the copy is set aside for
+//                                      the operator.
 //   no home knows it, and homes that   No home is sent the copy, and it stays.
 //   are down or silent could make two
 //   no home knows it, too few          The copy is sent, as if it were recent.
-//   some know it, others do not        A home without the record has either missed the write, and will get it from the other homes, or has
-//                                      already purged a tombstone. We cannot tell which, so it is sent nothing and asked again later. This
-//                                      node merges the copy of a home that is ahead or has diverged, so that its own does not outlive a
+//   some know it, others do not        A home without the record has either missed the write, and
+//                                      will get it from the other homes, or has already purged a
+//                                      tombstone. We cannot tell which, so it is sent nothing and
+//                                      asked again later. This node merges the copy of a home that
+//                                      is ahead or has diverged, so that its own does not outlive a
 //                                      deletion that is being purged.
-//   two have superseded all of it,     The homes do not show their copies, so this node cannot merge them. It drops its copy instead,
+//   two have superseded all of it,     The homes do not show their copies, so this node cannot
+//                                      merge them. It drops its copy instead,
 //   on an open network                 without waiting for the other homes.
 //
-// A copy does not count as old if it became a leftover within the grace time, as when a long partition heals, or if this node may have
-// acknowledged it alone (W = 1).
+// A copy does not count as old if it became a leftover within the grace time, as when a long
+// partition heals, or if this node may have acknowledged it alone (W = 1).
 import {
   type CausalHistory,
   covers,
@@ -67,13 +78,22 @@ export type Confirmation = 'no' | 'yes' | 'ahead'
  */
 type Verdict = Confirmation | 'obsolete' | 'unknown'
 
-/** `refused`: the home does not take the copy from this node. A vector: it refuses the copy as late, and knows these writes. */
+/**
+ * `refused`: the home does not take the copy from this node. A vector: it refuses the copy as late,
+ * and knows these writes.
+ */
 type Answer = Confirmation | 'refused' | VersionVector
 
-/** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
+/**
+ * Which homes are sent the copy if they miss versions: all, only those that have a record of the
+ * key, or none (it was just sent).
+ */
 type SendTo = 'all' | 'knowing' | 'none'
 
-/** Whether the home knows all versions of the record. It can then lack only what pruning has made it forget: which older versions those supersede. */
+/**
+ * Whether the home knows all versions of the record. It can then lack only what pruning has made it
+ * forget: which older versions those supersede.
+ */
 function lacksOnlyPruned(known: CausalHistory, record: ObjectRecord): boolean {
   return record.siblings.every(({ dot }) => covers(known.context, dot))
 }
@@ -129,8 +149,9 @@ export class Vouching {
   }
 
   /**
-   * Writes the versions that no home knows again, as a rival. A deletion cannot be a rival, so a copy with only unknown tombstones stays as it is. A copy
-   * to which only ticks and merges have added is outdated.
+   * Writes the versions that no home knows again, as a rival. A deletion cannot be a rival, so a
+   * copy with only unknown tombstones stays as it is. A copy to which only ticks and merges have
+   * added is outdated.
    */
   #makeRival(
     key: Key,
@@ -173,8 +194,8 @@ export class Vouching {
           }
         })
       }
-      // A home that is merely ahead vouches at once. Merging its copy first would never end while a timer of the
-      // object ticks between any two sweeps.
+      // A home that is merely ahead vouches at once. Merging its copy first would never end while a
+      // timer of the object ticks between any two sweeps.
       const hasDiverged = !includes(record, known) && !includes(known, record)
       if (sendTo === 'knowing' && hasDiverged) this.#learnFrom(home, key, done, compare)
       else compare()
@@ -182,8 +203,10 @@ export class Vouching {
   }
 
   /**
-   * Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes.
-   * @param instead is called in place of `done` if the read fails on an open network, whose homes show their copies only to each other
+   * Merges the home's copy into the local one. The home does not vouch this time, because the local
+   * copy changes.
+   * @param instead is called in place of `done` if the read fails on an open network, whose homes
+   *   show their copies only to each other
    */
   #learnFrom(
     home: NodeId,

@@ -1,7 +1,7 @@
 // Reads the small copies of many keys at once, at this node or with one RPC to a peer.
 //
-// A batch is only a shortcut. It has an empty record for each copy that it does not deliver, whatever
-// the reason. The caller then reads that copy alone, and learns the reason.
+// A batch is only a shortcut. It has an empty record for each copy that it does not deliver,
+// whatever the reason. The caller then reads that copy alone, and learns the reason.
 import {
   EMPTY_RECORD,
   type Key,

@@ -1,5 +1,6 @@
-// The types of replica.ts, which reads and writes this node's own data: a copy of an object, a change to it, and the disk write (a store)
-// that makes changes durable. A record holds an object's versions, and a dot is the id of one version.
+// The types of replica.ts, which reads and writes this node's own data: a copy of an object, a
+// change to it, and the disk write (a store) that makes changes durable. A record holds an object's
+// versions, and a dot is the id of one version.
 import {
   type Dot,
   type Edit,
@@ -19,9 +20,14 @@ export interface Copy {
   readonly record: ObjectRecord
   /** The replica-local state; null if there is none. */
   readonly local: EncodedValue | null
-  /** Absent if the copy is of the first epoch, and is indexed under the object's N, or else this node's default. */
+  /**
+   * Absent if the copy is of the first epoch, and is indexed under the object's N, or else this
+   * node's default.
+   */
   readonly mark?: CopyMark
-  /** The bytes that the copy's index entry counts, if they may differ. Only a loaded copy has this. */
+  /**
+   * The bytes that the copy's index entry counts, if they may differ. Only a loaded copy has this.
+   */
   readonly held?: readonly OwnerBytes[] | undefined
 }
 
@@ -29,7 +35,10 @@ export interface Copy {
 export interface CopyMark {
   /** The N under which it is indexed. */
   readonly n: number
-  /** The epoch: which of this database's successive copies of the key it is (see model/record/version.ts). */
+  /**
+   * The epoch: which of this database's successive copies of the key it is (see
+   * model/record/version.ts).
+   */
   readonly epoch: number
 }
 
@@ -37,11 +46,17 @@ export interface CopyMark {
 export interface Change {
   /** A record to merge in. */
   readonly record?: ObjectRecord
-  /** The node that `record` comes from, unless a request of this node has read it. It is charged for the bytes. */
+  /**
+   * The node that `record` comes from, unless a request of this node has read it. It is charged for
+   * the bytes.
+   */
   readonly from?: NodeId
   /** The visitor who is charged for the bytes of `edits`. */
   readonly visitor?: string | undefined
-  /** For an owned key, instead of `record`: takes the place of the copy's record. Only owned/copies.ts, which has verified it, sets this. */
+  /**
+   * For an owned key, instead of `record`: takes the place of the copy's record. Only
+   * owned/copies.ts, which has verified it, sets this.
+   */
   readonly replacement?: ObjectRecord
   /** New versions on top of `record`. They get this node's dots. */
   readonly edits?: readonly Edit[]
@@ -50,7 +65,9 @@ export interface Change {
   /** The change is refused if its first new version would get another dot. */
   readonly firstDot?: Dot | undefined
   readonly local?: EncodedValue | null | undefined
-  /** Adds a hint: the copy is kept for this unreachable replica, until hinted handoff delivers it. */
+  /**
+   * Adds a hint: the copy is kept for this unreachable replica, until hinted handoff delivers it.
+   */
   readonly hint?: NodeId | undefined
   /** Drops the hint for this replica, which has the copy now. */
   readonly unhint?: NodeId
@@ -61,11 +78,17 @@ export interface Change {
   readonly forget?: ObjectRecord
   /** With `forget`: the record is kept for the operator. */
   readonly setsAside?: boolean
-  /** The copy's record with tombstones for expired versions. It takes the place of that record, unless the copy has learnt something since. */
+  /**
+   * The copy's record with tombstones for expired versions. It takes the place of that record,
+   * unless the copy has learnt something since.
+   */
   readonly shrunk?: ObjectRecord
 }
 
-/** Whether the change has to pass owned/copies.ts. One without content, such as dropping a hint, need not. */
+/**
+ * Whether the change has to pass owned/copies.ts. One without content, such as dropping a hint,
+ * need not.
+ */
 export function needsVerifying(key: Key, { record, edits, local }: Change): boolean {
   return isOwned(key) && (record !== undefined || edits !== undefined || local !== undefined)
 }
@@ -115,11 +138,15 @@ export interface Reader {
 /** The callbacks of a write. `stored` or `refused` is called, once. */
 export interface Writer {
   /**
-   * The new versions have their dots and are being written to the disk, so they may already be sent to other nodes. Not called while the
-   * disk refuses writes, nor for a copy with `local`, nor if there are no new versions.
+   * The new versions have their dots and are being written to the disk, so they may already be sent
+   * to other nodes. Not called while the disk refuses writes, nor for a copy with `local`, nor if
+   * there are no new versions.
    */
   made?(record: ObjectRecord, dots: readonly Dot[]): void
-  /** The change is durable. `record` is what is stored now, `dots` the versions that this write made. */
+  /**
+   * The change is durable. `record` is what is stored now, `dots` the versions that this write
+   * made.
+   */
   stored(record: ObjectRecord, dots: readonly Dot[]): void
   refused(failure: Failure): void
 }

@@ -1,16 +1,20 @@
-// The hash tree for anti-entropy: a variant of a Merkle tree over the hashes (positions) of keys. A region is all positions with
-// a given prefix. For every region the tree has a sum: the XOR of the digests of the records there, and their number. Two replicas that
-// hold the same records have the same sums. Where their sums differ, they descend into the 16 parts of the region, and so find the records
-// that differ. A record that changes costs one step at each level, however many others there are.
+// The hash tree for anti-entropy: a variant of a Merkle tree over the hashes (positions) of keys. A
+// region is all positions with a given prefix. For every region the tree has a sum: the XOR of the
+// digests of the records there, and their number. Two replicas that hold the same records have the
+// same sums. Where their sums differ, they descend into the 16 parts of the region, and so find the
+// records that differ. A record that changes costs one step at each level, however many others
+// there are.
 //
 //   everything ─16─► first 4 bits ─16─► 8 bits ─16─► 12 ─16─► 16 ─16─► 20 bits: a bucket
 //
-// A Merkle tree hashes the hashes of its children. XOR needs no order of the records, no neighbours and no second pass. Its price: a node
-// that chooses the digests can make two different sums equal. But such a node holds copies itself, and could lie about them anyway.
+// A Merkle tree hashes the hashes of its children. XOR needs no order of the records, no neighbours
+// and no second pass. Its price: a node that chooses the digests can make two different sums equal.
+// But such a node holds copies itself, and could lie about them anyway.
 //
-// In memory, a group is the 16 nodes of one level below one parent. Each node takes four words: the two halves of the sum, the count, and
-// the number of the group below. Groups are made when a record first falls into them, in slabs of SLAB_GROUPS. They are used again when their
-// last record has gone. So a million keys take 18 bytes each, and a hundred keys 20 KB in all.
+// In memory, a group is the 16 nodes of one level below one parent. Each node takes four words: the
+// two halves of the sum, the count, and the number of the group below. Groups are made when a
+// record first falls into them, in slabs of SLAB_GROUPS. They are used again when their last record
+// has gone. So a million keys take 18 bytes each, and a hundred keys 20 KB in all.
 import { type Bits64, REGION_BITS, type Region, regionBits, SUM_BYTES } from '@halley/model'
 
 /** The XOR of the digests of all records in a region, and how many there are. */
@@ -44,12 +48,16 @@ export class HashTree {
     this.#toggle(position, digest, -1)
   }
 
-  /** A region is a number: a leading 1, then its prefix, so 0b1_0110 for 0110. Shifting it right gives an enclosing region. */
+  /**
+   * A region is a number: a leading 1, then its prefix, so 0b1_0110 for 0110. Shifting it right
+   * gives an enclosing region.
+   */
   sum(region: Region): Sum {
     const bits = regionBits(region)
     const depth = Math.floor(bits / LEVEL_BITS)
     const extraBits = bits - depth * LEVEL_BITS
-    // A region whose prefix ends at a level is one node. Any other region is several adjacent nodes of the next level.
+    // A region whose prefix ends at a level is one node. Any other region is several adjacent nodes
+    // of the next level.
     if (extraBits === 0 && depth > 0)
       return this.#sumOf(region >>> LEVEL_BITS, depth - 1, region % FANOUT, 1)
     const width = 1 << (LEVEL_BITS - extraBits)
@@ -60,7 +68,10 @@ export class HashTree {
     return this.#slabs.length * SLAB_GROUPS * GROUP_WORDS * 4
   }
 
-  /** The sum of `width` neighbours, beginning with `from`, in the group below `parent`, which lies `depth` levels down. */
+  /**
+   * The sum of `width` neighbours, beginning with `from`, in the group below `parent`, which lies
+   * `depth` levels down.
+   */
   #sumOf(parent: Region, depth: number, from: number, width: number): Sum {
     let group = 0
     for (let level = depth - 1; level >= 0; level--) {
@@ -119,7 +130,10 @@ export class HashTree {
   }
 }
 
-/** The parts of a region at the next level of the tree: 16, or fewer if the region lies between two levels. A bucket has none. */
+/**
+ * The parts of a region at the next level of the tree: 16, or fewer if the region lies between two
+ * levels. A bucket has none.
+ */
 export function partsOf(region: Region): Region[] {
   const bits = regionBits(region)
   if (bits >= REGION_BITS) return []

@@ -1,5 +1,5 @@
-// Queries the disk's index for the keys that this node holds in some regions of the key space, a page at a time. Anti-entropy, garbage
-// collection and exports use it.
+// Queries the disk's index for the keys that this node holds in some regions of the key space, a
+// page at a time. Anti-entropy, garbage collection and exports use it.
 import type { IndexEntry } from '@halley/model'
 import type { Listing, Page, ReplicationEffect } from '../effects.ts'
 

@@ -1,9 +1,11 @@
-// Applies a change to a copy's record, for replica.ts: the incoming record is merged, old entries of the version vector are pruned, and new
-// versions get their dots. A dot is the id of a version: the name of its writer (the actor) and a counter.
+// Applies a change to a copy's record, for replica.ts: the incoming record is merged, old entries
+// of the version vector are pruned, and new versions get their dots. A dot is the id of a version:
+// the name of its writer (the actor) and a counter.
 //
-// When a database prunes its own entry, it no longer knows its counter. If it began again at 1, its new dots would look old
-// to every copy that still has the entry, and its writes would be silently lost. So the copy then begins a new generation (an epoch), in
-// which it writes as another actor (see model/record/version.ts).
+// When a database prunes its own entry, it no longer knows its counter. If it began again at 1, its
+// new dots would look old to every copy that still has the entry, and its writes would be silently
+// lost. So the copy then begins a new generation (an epoch), in which it writes as another actor
+// (see model/record/version.ts).
 import {
   type Actor,
   actorOf,
@@ -24,13 +26,22 @@ import type { Change, Copy } from './copy.ts'
 export type VectorOptions = Pick<ReplicationOptions, 'vectorKeep' | 'vectorGraceMs'>
 
 export interface RevisionRules {
-  /** The actor that issues the dots of the first epoch, until the node stops or its disk refuses a store (see model/record/version.ts). */
+  /**
+   * The actor that issues the dots of the first epoch, until the node stops or its disk refuses a
+   * store (see model/record/version.ts).
+   */
   readonly actor: Actor
   readonly vectors: VectorOptions
-  /** Whether the record's homes may be purging it (../ending/sweep.ts). A node without a copy of the key does not store such a record. */
+  /**
+   * Whether the record's homes may be purging it (../ending/sweep.ts). A node without a copy of the
+   * key does not store such a record.
+   */
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis
-  /** On an open network: adds this node's votes against the rivals that a merge has brought in (model/record/seniority.ts). */
+  /**
+   * On an open network: adds this node's votes against the rivals that a merge has brought in
+   * (model/record/seniority.ts).
+   */
   readonly vote?: ((merged: ObjectRecord, held: ObjectRecord) => ObjectRecord) | undefined
 }
 
@@ -85,9 +96,10 @@ export function revise(
 }
 
 /**
- * The copy's replica-local state (`local`), with the handlers' state removed if the disk was rolled back to a snapshot. A rollback shows
- * when `record` has a version that this database wrote, but that the copy lacks. A crash cannot cause that, because a copy with `local`
- * sends other nodes only durable versions (replica.ts).
+ * The copy's replica-local state (`local`), with the handlers' state removed if the disk was rolled
+ * back to a snapshot. A rollback shows when `record` has a version that this database wrote, but
+ * that the copy lacks. A crash cannot cause that, because a copy with `local` sends other nodes
+ * only durable versions (replica.ts).
  *
  * @param record the copy's record, merged with those of other nodes
  */

@@ -1,15 +1,20 @@
-// Least privilege between nodes: decides what a peer may list and read here, and which copies this node accepts. Nodes that have proved the
-// cluster's secret trust each other, and need none of this.
+// Least privilege between nodes: decides what a peer may list and read here, and which copies this
+// node accepts. Nodes that have proved the cluster's secret trust each other, and need none of
+// this.
 //
 //   list    only regions of which the peer is a home, like this node
-//   read    only if the peer is a home of the key, stands in for one that is down, or is nearer to the key than this node
-//   write   only keys that this node holds already, or is a home of, or may have to stand in for; senders.ts says from whom
+//   read    only if the peer is a home of the key, stands in for one that is down, or is nearer to
+//           the key than this node
+//   write   only keys that this node holds already, or is a home of, or may have to stand in for;
+//           senders.ts says from whom
 //
-// Nodes can disagree for a while about who is where. A refused read makes the peer ask another node, and a refused copy stays with its
-// sender, so no write is lost. stored-bytes.ts limits the bytes that peers send.
+// Nodes can disagree for a while about who is where. A refused read makes the peer ask another
+// node, and a refused copy stays with its sender, so no write is lost. stored-bytes.ts limits the
+// bytes that peers send.
 //
-// A range or a region is all key hashes with one prefix. `trees` count this node's copies by N and region, and `leases` are its extra copies, which
-// objects have chosen. `mayExport` holds for the peers that the operator has exempted, and for all peers of a private cluster.
+// A range or a region is all key hashes with one prefix. `trees` count this node's copies by N and
+// region, and `leases` are its extra copies, which objects have chosen. `mayExport` holds for the
+// peers that the operator has exempted, and for all peers of a private cluster.
 import {
   EVERYWHERE,
   type Failure,
@@ -41,7 +46,10 @@ export interface RolesInit extends BackgroundParts {
 /** Gets the refusal, or nothing if the peer may proceed. */
 export type Decided = (refusal?: Failure) => void
 
-/** A sender may not know of the latest nodes yet, so this node accepts copies as if there were this many times as many homes. */
+/**
+ * A sender may not know of the latest nodes yet, so this node accepts copies as if there were this
+ * many times as many homes.
+ */
 const SLACK = 2
 
 export class Roles {
@@ -72,7 +80,8 @@ export class Roles {
         ? region
         : shared.filter((other) => contains(region, other))
     )
-    // An export asks for everything. It is refused unless the peer may list all copies here, because it would take a partial list for the whole.
+    // An export asks for everything. It is refused unless the peer may list all copies here,
+    // because it would take a partial list for the whole.
     if (!regions.includes(EVERYWHERE) || (trees.ready && !trees.nValues.includes(n))) return allowed
     const count = (some: readonly Region[]): number =>
       some.reduce((sum, one) => sum + trees.tree(n).sum(one).count, 0)
@@ -81,11 +90,15 @@ export class Roles {
       : this.#refused(NOT_A_HOME)
   }
 
-  /** Whether the peer may have this node's copy. Owned keys are verified by their readers, so any node reads them itself. */
+  /**
+   * Whether the peer may have this node's copy. Owned keys are verified by their readers, so any
+   * node reads them itself.
+   */
   mayRead(peer: NodeId, key: Key, record: ObjectRecord, decided: Decided): void {
     const { self, options, leases, preferences, now } = this.#init
     if (mayExport(options, peer) || isOwned(key) || isEmptyRecord(record)) return decided()
-    // A reader learns that the object has fewer homes only from the copy. If it were refused, it would take the object for absent.
+    // A reader learns that the object has fewer homes only from the copy. If it were refused, it
+    // would take the object for absent.
     const n = Math.max(ownQuorum(record)?.n ?? 0, this.#defaultN)
     if (this.rangeOf(n, key)?.homes.includes(peer)) return decided()
     preferences.find(key, now(), (list) => {
@@ -113,7 +126,8 @@ export class Roles {
       const standsIn =
         hint !== undefined && list.includes(self) && list.slice(0, SLACK * n).includes(hint)
       if (standsIn || isAmongFirst(SLACK * n, list, self, this.#init.isDown)) return decided()
-      // A node that has a copy already, such as a former home, accepts the write, so that it learns that the object has changed.
+      // A node that has a copy already, such as a former home, accepts the write, so that it learns
+      // that the object has changed.
       replica.read(key, {
         onCopy: (copy) =>
           decided(isEmptyRecord(copy.record) ? this.#refused(NOT_HELD_HERE) : undefined),

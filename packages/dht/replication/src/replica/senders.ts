@@ -1,8 +1,10 @@
-// On an open network, only an object's replicas may change it without its handlers. This file decides whose records this node merges, on every path: writes,
-// hints, handovers, leftovers, read repair and anti-entropy. coordinate/screening.ts does the same for the answers to reads.
+// On an open network, only an object's replicas may change it without its handlers. This file
+// decides whose records this node merges, on every path: writes, hints, handovers, leftovers, read
+// repair and anti-entropy. coordinate/screening.ts does the same for the answers to reads.
 //
-// A replica is one of the first N nodes of the key's list that are up. Its records are always merged. Any other node may hold an
-// acknowledged write too, as a former home or stand-in, so its record is judged by what it would do to the live versions with code:
+// A replica is one of the first N nodes of the key's list that are up. Its records are always
+// merged. Any other node may hold an acknowledged write too, as a former home or stand-in, so its
+// record is judged by what it would do to the live versions with code:
 //
 //   verdict    the record                                            for example                     is merged
 //   ─────────  ────────────────────────────────────────────────────  ──────────────────────────────  ───────────────────────────────────────────────────
@@ -11,14 +13,18 @@
 //   beside     supersedes none, and adds an object of its own        a put made during a partition   as `unguarded`, if a partition can explain it
 //   forged     supersedes one without naming its incarnation         a visitor imports over a guard  never
 //
-// The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the
-// sender has not been one of its replicas lately (model/src/tenures.ts).
+// The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the
+// sender has had a copy. But the record is "late" if the sender has not been one of its replicas
+// lately (model/src/tenures.ts).
 //
-// Only methods may create an instance of a class. So a node that is far from the key, and was not its replica lately, cannot bring in a new one.
+// Only methods may create an instance of a class. So a node that is far from the key, and was not
+// its replica lately, cannot bring in a new one.
 //
-// A refused record stays with its sender, which offers it again. If all homes refuse it as late, it becomes a separate object (a rival,
-// ../repair/vouching.ts). An object that was deleted and put again out of the homes' reach has a new incarnation, and so looks forged. Such a record is refused
-// as late too, if its sender could add a rival anyway. Only an object that its owner has put again names the former incarnation too.
+// A refused record stays with its sender, which offers it again. If all homes refuse it as late, it
+// becomes a separate object (a rival, ../repair/vouching.ts). An object that was deleted and put
+// again out of the homes' reach has a new incarnation, and so looks forged. Such a record is
+// refused as late too, if its sender could add a rival anyway. Only an object that its owner has
+// put again names the former incarnation too.
 import {
   CLOCK_SKEW_MS,
   EMPTY_RECORD,
@@ -54,7 +60,8 @@ export function judge(known: ObjectRecord, offered: ObjectRecord, wall: Millis):
     offered.siblings.flatMap((version) => [version.born, ...predecessorsOf(version)])
   )
   const unnamed = guarded.filter(({ born }) => !named.has(born))
-  // A record can also replace a version by claiming its dot, or make it a remnant by claiming the writes that it continues.
+  // A record can also replace a version by claiming its dot, or make it a remnant by claiming the
+  // writes that it continues.
   const survive = unnamed.every((version) =>
     siblings.some(
       (one) =>
@@ -76,7 +83,10 @@ function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
   )
 }
 
-/** `tenures` knows who has been a replica lately, `roles` the homes of this node's keys, and `standings` which nodes store nothing or are leaving. */
+/**
+ * `tenures` knows who has been a replica lately, `roles` the homes of this node's keys, and
+ * `standings` which nodes store nothing or are leaving.
+ */
 export interface SendersInit extends Parts {
   readonly roles: Roles
 }
@@ -104,7 +114,10 @@ const PEERS = 4_096
 /** The maximum number of offers that are being checked with other nodes at a time. */
 const INQUIRIES = 256
 
-/** Background work leaves some of them to requests, and waits for its turn. The throttles limit how many offers wait. */
+/**
+ * Background work leaves some of them to requests, and waits for its turn. The throttles limit how
+ * many offers wait.
+ */
 const BACKGROUND_INQUIRIES = 224
 
 export class Senders {
@@ -166,7 +179,8 @@ export class Senders {
   }
 
   /**
-   * Whether the node has lost its right to change the known object. Never true for a plain value, which any client could replace anyway.
+   * Whether the node has lost its right to change the known object. Never true for a plain value,
+   * which any client could replace anyway.
    * @param absent nodes that are up, but take no copies
    */
   isLate(node: NodeId, key: Key, known: ObjectRecord, absent?: ReadonlySet<NodeId>): boolean {
@@ -181,13 +195,17 @@ export class Senders {
     )
   }
 
-  /** The N of the known record, but at least the default. The N of an offered record is only its sender's claim, and is not used. */
+  /**
+   * The N of the known record, but at least the default. The N of an offered record is only its
+   * sender's claim, and is not used.
+   */
   #nOf(known: ObjectRecord): number {
     return Math.max(ownQuorum(known)?.n ?? 0, this.#init.standings.largerQuorum?.n ?? this.#init.n)
   }
 
-  // Asks other nodes before judging an offer. A home reads the other homes, because it may lack the object itself. The sender of a request's write may have
-  // been the first to notice that nodes are down, so all nodes before it on the list are asked too, with half the sender's timeout.
+  // Asks other nodes before judging an offer. A home reads the other homes, because it may lack the
+  // object itself. The sender of a request's write may have been the first to notice that nodes are
+  // down, so all nodes before it on the list are asked too, with half the sender's timeout.
   #inquire(
     offer: Offer,
     own: ObjectRecord,
@@ -228,7 +246,8 @@ export class Senders {
       const { known } = findings
       if (refusal !== undefined || known === own || judge(known, offer.record, wall()) !== 'beside')
         return decided(refusal)
-      // A home that lacks the object stores it first, or it would vote for the rival (model/record/seniority.ts).
+      // A home that lacks the object stores it first, or it would vote for the rival
+      // (model/record/seniority.ts).
       replica.write(key, { record: known }, { stored: () => decided(), refused: decided })
     }
     const until = now() + options.replicaTimeoutMs / (background ? 1 : 2)
@@ -265,7 +284,10 @@ export class Senders {
     return isHarmless && !isWithheld ? undefined : NOT_A_REPLICA
   }
 
-  /** Whether a partition can explain the sender's object: the sender is near the key, and was seen down, or the versions date from before `#apartUntil`. */
+  /**
+   * Whether a partition can explain the sender's object: the sender is near the key, and was seen
+   * down, or the versions date from before `#apartUntil`.
+   */
   #mayBeRival({ from, record }: Offer, list: PreferenceList): boolean {
     const { standings } = this.#init
     // A member that leaves a ring is on no list, and cannot finish before it has handed over.

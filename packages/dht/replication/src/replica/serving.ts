@@ -1,8 +1,11 @@
-// Serves other nodes' RPCs about this node's copies. An RPC that a request waits for is answered at once. Background RPCs wait in a queue
-// (throttle.ts). No state is kept between two RPCs. A node is a home of a key if it is one of the key's N replicas.
+// Serves other nodes' RPCs about this node's copies. An RPC that a request waits for is answered at
+// once. Background RPCs wait in a queue (throttle.ts). No state is kept between two RPCs. A node is
+// a home of a key if it is one of the key's N replicas.
 //
-// `roles` decides what a peer may read, list and store here, and `senders` whether its record may be merged. `handoff` keeps the copies for homes that are
-// down. `leases` grants extra copies: those that an object's handlers have chosen this node for. `trees` are the hash trees of anti-entropy.
+// `roles` decides what a peer may read, list and store here, and `senders` whether its record may
+// be merged. `handoff` keeps the copies for homes that are down. `leases` grants extra copies:
+// those that an object's handlers have chosen this node for. `trees` are the hash trees of
+// anti-entropy.
 import {
   contentDigest,
   type Failure,
@@ -35,13 +38,19 @@ export interface ServingInit extends BackgroundParts {
   readonly senders: Senders
   readonly handoff: Handoff
   readonly inbound: Inbound
-  /** The peer has so many more copies than this node in each region. Returns whether this node is going to fetch them. */
+  /**
+   * The peer has so many more copies than this node in each region. Returns whether this node is
+   * going to fetch them.
+   */
   readonly offered: (peer: NodeId, n: number, surplus: ReadonlyMap<Region, number>) => boolean
   readonly agreement: Agreement
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
   readonly isServing: () => boolean
-  /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
+  /**
+   * The record of a copy that is in doubt after a long absence, while the other homes are asked
+   * about it (see repair/long-absence.ts).
+   */
   readonly doubted: (key: Key) => ObjectRecord | undefined
   /** Whether the other homes have yet to confirm that record. */
   readonly isUnconfirmed: (key: Key, record: ObjectRecord) => boolean
@@ -123,7 +132,10 @@ export class Serving {
     this.queue.answered(to, message.id)
   }
 
-  /** Answered by `record`, `same`, `history` or `failed`. `full`: this node has lately refused copies. `early`: it is new, but became a home before its neighbours held any. */
+  /**
+   * Answered by `record`, `same`, `history` or `failed`. `full`: this node has lately refused
+   * copies. `early`: it is new, but became a home before its neighbours held any.
+   */
   #read(from: NodeId, { id, key, background, knows, brief }: Rpc<'read'>): void {
     const { replica, roles, standings } = this.#init
     const reader: Reader = {
@@ -155,13 +167,19 @@ export class Serving {
     readOwnBatch(replica, keys, (records) => this.#answer(from, { type: 'records', id, records }))
   }
 
-  /** Whether the other homes probably have the record too. A reader that misses a recent write would otherwise have to ask again for its value. */
+  /**
+   * Whether the other homes probably have the record too. A reader that misses a recent write would
+   * otherwise have to ask again for its value.
+   */
   #isSettled({ siblings }: ObjectRecord): boolean {
     const settledAt = this.#init.wall() - SETTLED_MS
     return siblings.length > 0 && siblings.every(({ writtenAt }) => writtenAt < settledAt)
   }
 
-  /** Why this node does not confirm that there is no object. A visiting node may have handed its copy over. */
+  /**
+   * Why this node does not confirm that there is no object. A visiting node may have handed its
+   * copy over.
+   */
   #whyUnconfirmed(key: Key, isBackground = false): Failure | undefined {
     const { isVisitor, standings, missingFor, wall } = this.#init
     if (isVisitor()) return CLOSED
@@ -207,8 +225,8 @@ export class Serving {
     const { replica, leases } = this.#init
     const failure = this.#init.isClosed() ? CLOSED : leases.refusal(from, key, forMs, bytes)
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
-    // An empty write instead of a read, because it waits for the writes before it. If the copy is being forgotten just now, it counts as
-    // gone.
+    // An empty write instead of a read, because it waits for the writes before it. If the copy is
+    // being forgotten just now, it counts as gone.
     const writer = {
       stored: (record: ObjectRecord) =>
         this.#answer(from, { type: 'leased', id, digest: contentDigest(record) }),
@@ -267,8 +285,8 @@ export class Serving {
         context: record.context,
         dots: record.siblings.map(({ dot }) => dot)
       })
-    // The caller may be in doubt about its own copy. So this node answers even if its copy is in doubt too, including a doubt that arose
-    // while the copy was being loaded.
+    // The caller may be in doubt about its own copy. So this node answers even if its copy is in
+    // doubt too, including a doubt that arose while the copy was being loaded.
     const known = doubted(key)
     if (known !== undefined) return answerWith(known)
     const refused = (failure: Failure): void => {

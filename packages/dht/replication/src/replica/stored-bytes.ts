@@ -1,10 +1,12 @@
-// Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the limits. An object's owner is the node
-// through which it was put. Durable copies are counted by the same index entries as the hash trees. Space for writes in flight is reserved.
+// Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the
+// limits. An object's owner is the node through which it was put. Durable copies are counted by the
+// same index entries as the hash trees. Space for writes in flight is reserved.
 //
-// New versions that this node coordinates are refused before anything is written. In a cluster with a secret, copies from other nodes are
-// counted but not refused: their coordinators keep the same limits, and one full home should not cost an object a copy. Without a secret
-// the limits hold for copies too, and each peer gets a share: it may add bytes until it has added four times what is still free.
-// A change that makes a copy smaller, or leaves its size as it is, always goes through.
+// New versions that this node coordinates are refused before anything is written. In a cluster with
+// a secret, copies from other nodes are counted but not refused: their coordinators keep the same
+// limits, and one full home should not cost an object a copy. Without a secret the limits hold for
+// copies too, and each peer gets a share: it may add bytes until it has added four times what is
+// still free. A change that makes a copy smaller, or leaves its size as it is, always goes through.
 import {
   bytesByOwner,
   CountMap,
@@ -31,7 +33,10 @@ export type StorageOptions = PeerRules &
 export interface StorageState {
   /** Bytes that all objects take up here. */
   readonly storedBytes: number
-  /** The used share of `storageBytes`: from 0 to 1, or more if other coordinators wrote beyond the limit. */
+  /**
+   * The used share of `storageBytes`: from 0 to 1, or more if other coordinators wrote beyond the
+   * limit.
+   */
   readonly storageUsed: number
   /** Owners whose objects have no room left. */
   readonly ownersFull: number
@@ -43,10 +48,12 @@ export type Growth = ReadonlyMap<OwnerMark, number>
 export const NO_GROWTH: Growth = new Map()
 
 /**
- * The growth that an object's own event causes when `change` turns `before` into `after`. Versions from other homes that arrive with the
- * change do not count, so `after` is compared with the copy as if they had arrived earlier. A change without edits causes no growth. Nor
- * does a deletion, which must always be possible, even if its tombstone becomes a sibling of versions that arrived meanwhile. A
- * tombstone that supersedes nothing does count: any client can have one written for any key, by retrying a delete.
+ * The growth that an object's own event causes when `change` turns `before` into `after`. Versions
+ * from other homes that arrive with the change do not count, so `after` is compared with the copy
+ * as if they had arrived earlier. A change without edits causes no growth. Nor does a deletion,
+ * which must always be possible, even if its tombstone becomes a sibling of versions that arrived
+ * meanwhile. A tombstone that supersedes nothing does count: any client can have one written for
+ * any key, by retrying a delete.
  */
 function growthOf(change: Change, before: Copy, after: Copy): Growth {
   const { record: base, edits = [], local, replacement } = change

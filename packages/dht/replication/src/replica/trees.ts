@@ -1,11 +1,15 @@
-// The hash trees (hash-tree.ts) over this node's durable copies: one tree for each N in use. N is an object's number of replicas. In
-// anti-entropy, the replicas compare their trees to find where their copies differ.
+// The hash trees (hash-tree.ts) over this node's durable copies: one tree for each N in use. N is
+// an object's number of replicas. In anti-entropy, the replicas compare their trees to find where
+// their copies differ.
 //
-// A copy counts once it is durable. The replica reports each store twice: when it is issued (`storing`), and when it is written (`stored`).
+// A copy counts once it is durable. The replica reports each store twice: when it is issued
+// (`storing`), and when it is written (`stored`).
 //
-// After a start, the trees are filled by a scan of the index while requests are already being served. A key that is written meanwhile could
-// be counted twice or not at all, depending on whether the scan has reached it. So the first store of a key during the scan decides: if the
-// scan has not reached the key yet, the old copy is counted at once. In either case the scan skips that key.
+// After a start, the trees are filled by a scan of the index while requests are already being
+// served. A key that is written meanwhile could be counted twice or not at all, depending on
+// whether the scan has reached it. So the first store of a key during the scan decides: if the scan
+// has not reached the key yet, the old copy is counted at once. In either case the scan skips that
+// key.
 import {
   type Bits64,
   bytesByOwner,
@@ -29,7 +33,10 @@ import {
 import { HashTree } from './hash-tree.ts'
 import type { StoredBytes } from './stored-bytes.ts'
 
-/** A copy's row in the index: its position, its digest, and the bytes that it takes for each owner (`held`). */
+/**
+ * A copy's row in the index: its position, its digest, and the bytes that it takes for each owner
+ * (`held`).
+ */
 export interface IndexRow {
   readonly n: number
   readonly position: Bits64
@@ -54,8 +61,9 @@ export function indexRowOf(
 }
 
 /**
- * The index entry of a copy. Besides the row it says when the object was deleted or expires (`goneAt`), when it can shrink (`shrinkAt`), and whether
- * concurrent versions wait for onMerge (`apart`) or have nothing that merges them (`unmerged`).
+ * The index entry of a copy. Besides the row it says when the object was deleted or expires
+ * (`goneAt`), when it can shrink (`shrinkAt`), and whether concurrent versions wait for onMerge
+ * (`apart`) or have nothing that merges them (`unmerged`).
  */
 export function indexMark(
   { n, digest, held }: IndexRow,
@@ -83,7 +91,10 @@ export class Trees {
   /** Bytes of all copies that are counted. */
   readonly storage: StoredBytes
   readonly #trees = new Map<number, HashTree>()
-  /** Present while the index is read: the last row that was read, and the keys that were written meanwhile. */
+  /**
+   * Present while the index is read: the last row that was read, and the keys that were written
+   * meanwhile.
+   */
   #scan: { last?: IndexRow; readonly written: Set<Key> } | undefined = { written: new Set() }
 
   constructor(storage: StoredBytes) {
@@ -105,7 +116,10 @@ export class Trees {
     return this.#trees.getOrInsertComputed(n, () => new HashTree())
   }
 
-  /** False if this node is sure to have no durable copy of the key, because it has none in the key's smallest region. */
+  /**
+   * False if this node is sure to have no durable copy of the key, because it has none in the key's
+   * smallest region.
+   */
   mayHold(key: Key): boolean {
     if (!this.ready) return true
     const region = regionOf(positionOf(key).high >>> (32 - REGION_BITS), REGION_BITS)

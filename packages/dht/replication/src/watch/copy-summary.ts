@@ -1,5 +1,6 @@
-// Decides whether a watcher (a client that follows an object's changes) is out of date. It compares two summaries of the object's versions:
-// what a node reports about its copy (`CopySummary`), and what the watcher has been sent so far (`SeenVersions`).
+// Decides whether a watcher (a client that follows an object's changes) is out of date. It compares
+// two summaries of the object's versions: what a node reports about its copy (`CopySummary`), and
+// what the watcher has been sent so far (`SeenVersions`).
 import {
   activeSiblings,
   type CopySummary,
@@ -13,7 +14,10 @@ import {
 /** What a watcher has seen of an object. */
 export interface SeenVersions {
   readonly context: VersionVector
-  /** The number of versions in the answer; for a failure, the number that a home had. Absent if not known. */
+  /**
+   * The number of versions in the answer; for a failure, the number that a home had. Absent if not
+   * known.
+   */
   readonly versions?: number
 }
 
@@ -30,7 +34,9 @@ export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
   }
 }
 
-/** Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version. */
+/**
+ * Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version.
+ */
 export function isNewer({ context, versions }: CopySummary, seen: SeenVersions): boolean {
   if (!descends(seen.context, context)) return true
   return (

@@ -1,13 +1,17 @@
-// Subscriptions of other nodes to changes of this node's copies. A node subscribes when its clients watch an object (watched-keys.ts). It
-// sends the message `watch`, and receives notices: `present` messages, which summarize the versions of the copy.
+// Subscriptions of other nodes to changes of this node's copies. A node subscribes when its clients
+// watch an object (watched-keys.ts). It sends the message `watch`, and receives notices: `present`
+// messages, which summarize the versions of the copy.
 //
 //   watch ──► present (the copy as it is) ──► present, each time that a change is durable ──► … until the subscription expires
 //
-// The node that coordinated a change sends its copy along, so that the subscriber need not read the object. Others need not send it again.
+// The node that coordinated a change sends its copy along, so that the subscriber need not read the
+// object. Others need not send it again.
 //
-// A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is repaired by the next
-// renewal. When the table is full, a new subscription evicts one from the node that has the most, so no node can keep the others out. If
-// that node is the subscriber itself, it gets an answer but no subscription, and learns of changes when it asks again.
+// A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost
+// notice is repaired by the next renewal. When the table is full, a new subscription evicts one
+// from the node that has the most, so no node can keep the others out. If that node is the
+// subscriber itself, it gets an answer but no subscription, and learns of changes when it asks
+// again.
 import {
   type Key,
   type Message,
@@ -37,7 +41,10 @@ interface Subscription {
 /** Maximum number of subscriptions, about 200 bytes each. */
 const MAX_SUBSCRIPTIONS = 100_000
 
-/** While there is no room, expired subscriptions are swept at most this often. Each sweep goes through all of them. */
+/**
+ * While there is no room, expired subscriptions are swept at most this often. Each sweep goes
+ * through all of them.
+ */
 const SWEEP_MS = 1_000
 
 /** The longest time that a subscription may last. */
@@ -46,7 +53,9 @@ const MAX_SUBSCRIPTION_MS = 600_000
 /** Larger copies are not sent along; subscribers read them when needed. */
 const MAX_ATTACHED_BYTES = 32_768
 
-/** A subscriber gets at most one copy in this time, because its watchers are not updated more often. */
+/**
+ * A subscriber gets at most one copy in this time, because its watchers are not updated more often.
+ */
 const MIN_COPY_INTERVAL_MS = 50
 
 export class Subscribers {
@@ -120,7 +129,10 @@ export class Subscribers {
     )
   }
 
-  /** Ends the oldest subscription of the node that has the most, unless that would leave it with fewer than `caller`. */
+  /**
+   * Ends the oldest subscription of the node that has the most, unless that would leave it with
+   * fewer than `caller`.
+   */
   #evictFor(caller: NodeId): boolean {
     let [greediest, max] = [caller, (this.#byNode.get(caller)?.size ?? 0) + 1]
     for (const [node, { size }] of this.#byNode) if (size > max) [greediest, max] = [node, size]

@@ -1,15 +1,17 @@
-// For the keys that this node's clients watch: subscribes to each key's replicas (its homes), and tracks which versions they report.
-// subscribers.ts is the other end.
+// For the keys that this node's clients watch: subscribes to each key's replicas (its homes), and
+// tracks which versions they report. subscribers.ts is the other end.
 //
 //   follow ──► every home is asked to report its versions, and each change ──► asked again every RENEW_MS ──► … ──► unfollow
 //
-// A write is noticed at once, because a home sends a notice. The renewal is also the version check: its answer says what the home has. So
-// if a notice is lost, or a coordinator crashes before it sends one, the change is noticed by the next renewal.
+// A write is noticed at once, because a home sends a notice. The renewal is also the version check:
+// its answer says what the home has. So if a notice is lost, or a coordinator crashes before it
+// sends one, the change is noticed by the next renewal.
 //
-// The node that coordinated a change sends its copy along. If it covers every version that the homes report, watchers get it without a
-// quorum read.
+// The node that coordinated a change sends its copy along. If it covers every version that the
+// homes report, watchers get it without a quorum read.
 //
-// If a home is down, the next node of the preference list is asked, because writes go there meanwhile.
+// If a home is down, the next node of the preference list is asked, because writes go there
+// meanwhile.
 //
 // With many keys, routine renewals are rare. So whatever may have cost a subscription or a notice
 // makes the affected keys due: a restart, a broken channel, a pause, or a renewal that has failed.
@@ -49,13 +51,18 @@ interface WatchedKey {
 /** Each key is renewed this often. Its subscriptions last three times as long. */
 const RENEW_MS = 5_000
 
-/** The minimum average time between two routine renewals. With many keys, each is therefore renewed less often than RENEW_MS. */
+/**
+ * The minimum average time between two routine renewals. With many keys, each is therefore renewed
+ * less often than RENEW_MS.
+ */
 const RENEWAL_SPACING_MS = 10
 
 /** Renewals in flight. With a round trip of 100 ms, 10,000 keys take 4 s. */
 const MAX_RENEWALS = 256
 
-/** A node that connects causes several changes in a row. One renewal follows them after this time. */
+/**
+ * A node that connects causes several changes in a row. One renewal follows them after this time.
+ */
 const GATHER_MS = 10
 
 /** How soon a home whose clock is behind is asked again whether a version has expired. */
@@ -96,9 +103,11 @@ export class WatchedKeys {
   }
 
   /**
-   * Whether the homes report a change that a watcher has not seen (`seen`). `settled`: enough of them have it that a read must find it.
+   * Whether the homes report a change that a watcher has not seen (`seen`). `settled`: enough of
+   * them have it that a read must find it.
    *
-   * It also counts as a change if no home has all that the watcher has seen: the object was lost, or deleted and then purged.
+   * It also counts as a change if no home has all that the watcher has seen: the object was lost,
+   * or deleted and then purged.
    */
   changeSince(key: Key, seen: SeenVersions): 'none' | 'unsettled' | 'settled' {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
@@ -113,7 +122,10 @@ export class WatchedKeys {
     return isSettled || this.copyOf(key) !== undefined ? 'settled' : 'unsettled'
   }
 
-  /** The object as a quorum would answer now: a copy that has all that the homes have, if enough of them have reported. */
+  /**
+   * The object as a quorum would answer now: a copy that has all that the homes have, if enough of
+   * them have reported.
+   */
   copyOf(key: Key): ObjectRecord | undefined {
     const { quorum, strict } = this.#init.options
     const { copy, reports } = this.#keys.get(key) ?? {}
@@ -155,7 +167,10 @@ export class WatchedKeys {
     )
   }
 
-  /** Renews the subscriptions at a node that went down (another takes its place) or came back (it may have lost them). */
+  /**
+   * Renews the subscriptions at a node that went down (another takes its place) or came back (it
+   * may have lost them).
+   */
   livenessChanged(node: NodeId): void {
     const { n } = this.#init.options.quorum
     this.#renewAll(({ reports, list }) => reports.has(node) || list.slice(0, n).includes(node))

@@ -1,5 +1,5 @@
-// Admission control: limits how many requests this node has in flight at a time. Further requests are refused at once (BUSY), so that they
-// do not time out late.
+// Admission control: limits how many requests this node has in flight at a time. Further requests
+// are refused at once (BUSY), so that they do not time out late.
 //
 //   begin ──► refused (BUSY)
 //     └─────► in flight ──► ended ──► every ADJUST_MS, the limit is adjusted
@@ -8,17 +8,20 @@
 //   the median time is below half the target, and the limit is used ──► the limit × 5/4
 //   the median time is below half the target                        ──► at least as many as the node answers within the target
 //
-// The limit is not a constant, because a request may take 0.3 ms, or 10 ms with a handler, and a disk may sync in 0.1 or in 50 ms. By
-// Little's law, latency settles near the target (`requestPatienceMs`), however fast the node is. The median decides, not a tail: if one
-// replica is dead, some requests wait for its timeout, and refusing others would not help them.
+// The limit is not a constant, because a request may take 0.3 ms, or 10 ms with a handler, and a
+// disk may sync in 0.1 or in 50 ms. By Little's law, latency settles near the target
+// (`requestPatienceMs`), however fast the node is. The median decides, not a tail: if one replica
+// is dead, some requests wait for its timeout, and refusing others would not help them.
 //
-// The last rule is for bursts. A fast node has few requests in flight, but after a pause of 200 ms hundreds arrive at once.
+// The last rule is for bursts. A fast node has few requests in flight, but after a pause of 200 ms
+// hundreds arrive at once.
 //
-// Between nodes that are far apart every request is slow, and fewer at a time would not be faster. So the target is at least three times
-// the latency of an uncontended request.
+// Between nodes that are far apart every request is slow, and fewer at a time would not be faster.
+// So the target is at least three times the latency of an uncontended request.
 //
-// When the limit is reached, an origin (the node that a request comes from) that has less than an equal share is still admitted. So the
-// origins that have more make room for it: they are refused until the total is below the limit again.
+// When the limit is reached, an origin (the node that a request comes from) that has less than an
+// equal share is still admitted. So the origins that have more make room for it: they are refused
+// until the total is below the limit again.
 import { type ClientResponse, CountMap, type Failure, type Millis, TransitMap } from '@halley/model'
 
 export const ADMISSION_DEFAULTS = {
@@ -26,7 +29,10 @@ export const ADMISSION_DEFAULTS = {
   requestsAtMost: 1_024,
   /** The lowest limit of requests in flight, however slow they are. */
   requestsAtLeast: 16,
-  /** The target for the median latency, in milliseconds. If requests take longer, fewer may be in flight. */
+  /**
+   * The target for the median latency, in milliseconds. If requests take longer, fewer may be in
+   * flight.
+   */
   requestPatienceMs: 500
 }
 
@@ -43,12 +49,16 @@ const ADJUST_REQUESTS = 16
 const MAX_LATENCIES = 256
 
 /**
- * A request is uncontended if fewer than UNCONTENDED others are in flight when it begins. The latest UNCONTENDED_SAMPLES times are kept.
+ * A request is uncontended if fewer than UNCONTENDED others are in flight when it begins. The
+ * latest UNCONTENDED_SAMPLES times are kept.
  */
 const UNCONTENDED = 2
 const UNCONTENDED_SAMPLES = 16
 
-/** The target is at least this many times the latency of an uncontended request, but at most LONGEST_FACTOR times the option. */
+/**
+ * The target is at least this many times the latency of an uncontended request, but at most
+ * LONGEST_FACTOR times the option.
+ */
 const UNCONTENDED_FACTOR = 3
 const LONGEST_FACTOR = 8
 
@@ -74,7 +84,9 @@ export class Admission {
   #peak = 0
   #adjustedAt: Millis = 0
 
-  /** @param share the share of the limit that one origin may use, so that there is room for others */
+  /**
+   * @param share the share of the limit that one origin may use, so that there is room for others
+   */
   constructor(options: AdmissionOptions, share: number) {
     this.#options = options
     this.#maxShare = share
@@ -82,7 +94,10 @@ export class Admission {
     this.#allowed = Math.max(options.requestsAtLeast, Math.ceil(options.requestsAtMost / 4))
   }
 
-  /** A request arrives. Returns the failure to refuse it with; otherwise it is in flight, and `ended` has to follow. */
+  /**
+   * A request arrives. Returns the failure to refuse it with; otherwise it is in flight, and
+   * `ended` has to follow.
+   */
   begin(id: number, from: string, now: Millis): Failure | undefined {
     const ofOrigin = this.#byOrigin.of(from)
     const origins = this.#byOrigin.counts.size + (ofOrigin === 0 ? 1 : 0)

@@ -1,24 +1,30 @@
-// A request at the node that serves it: its coordinator, or the node that the client asked (its origin). plan.ts
-// explains these roles. Each request gets a turn: one event of one object in the objects core, which runs the handlers.
+// A request at the node that serves it: its coordinator, or the node that the client asked (its
+// origin). plan.ts explains these roles. Each request gets a turn: one event of one object in the
+// objects core, which runs the handlers.
 //
 //   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
 //      └──► answered from memory, if it is a retry (receipts.ts)
 //      └──► locking (locks.ts) ──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
 //
-// A turn is restricted if this node is not the coordinator, or answers a checked get (dht/objects/src/events/restricted.ts). It then has no side effects
-// that a retry or a second coordinator could repeat, so it skips the memory of answers and does not ask for permission early.
+// A turn is restricted if this node is not the coordinator, or answers a checked get
+// (dht/objects/src/events/restricted.ts). It then has no side effects that a retry or a second
+// coordinator could repeat, so it skips the memory of answers and does not ask for permission
+// early.
 //
-// To "decline" is to fail a request without having done anything, so that the origin can safely ask the next node (declining.ts). The failure
-// carries a mark, which the next node receives as `caller.declined`:
+// To "decline" is to fail a request without having done anything, so that the origin can safely ask
+// the next node (declining.ts). The failure carries a mark, which the next node receives as
+// `caller.declined`:
 //
 //   TROUBLE    The problem lies with this node, so another one may succeed.
-//   `limits`   The request exceeds a limit. The mark is a digest of this node's limits, and a node with the same digest does not try again.
+//   `limits`   The request exceeds a limit. The mark is a digest of this node's limits, and a node
+//              with the same digest does not try again.
 //
 // A request with `alone` uses only this node's copy, so it is never passed on.
 //
 // Invariants:
 // 1. A turn is answered at most once. Only the duplicate of a peer's message gets no answer.
-// 2. A turn that has called another node, or may have stored its write at one, never declines. The next coordinator would repeat that effect.
+// 2. A turn that has called another node, or may have stored its write at one, never declines. The
+//    next coordinator would repeat that effect.
 // 3. A turn's lock and its place in the admission limit are released before it is answered.
 import {
   type Caller,
@@ -70,7 +76,9 @@ export interface CoordinatorInit extends Parts, PermissionLink, LocksInit {
 /** The share of the capacity for peers' requests that one peer may use. */
 const SHARE_OF_ONE_PEER = 0.75
 
-/** How many recent requests that may write are remembered, so that a duplicated message is noticed. */
+/**
+ * How many recent requests that may write are remembered, so that a duplicated message is noticed.
+ */
 const WRITES_REMEMBERED = 1_000
 
 /** A turn that has not been answered. */
@@ -197,7 +205,10 @@ export class Coordinator {
     objects.arrive(turn, { ...request, restriction: 'no-side-effects' }, caller, now())
   }
 
-  /** Handlers trust `caller.object`. So on an open network, only a node that could have run that object may name it: one on its preference list. */
+  /**
+   * Handlers trust `caller.object`. So on an open network, only a node that could have run that
+   * object may name it: one on its preference list.
+   */
   #checkCallingObject(turn: number, { id, object }: Caller, proceed: () => void): void {
     const { options, replication, now } = this.#init
     if (object === undefined || mayExport(options, id)) return proceed()
@@ -218,7 +229,8 @@ export class Coordinator {
     return quorum.n > most ? { ...quorum, n: most } : quorum
   }
 
-  // Detects a duplicated message. With two turns for one request, one could report a failure while the other goes on to write.
+  // Detects a duplicated message. With two turns for one request, one could report a failure while
+  // the other goes on to write.
   #recordArrival(from: NodeId, id: MessageId): 'first' | 'duplicate' {
     const name = `${from} ${id}`
     const isDuplicate = this.#recentWrites.get(name) === true
@@ -237,7 +249,8 @@ export class Coordinator {
     this.repeats.arrive(turn, request, caller, this.#init.now())
   }
 
-  // A stalled node declines gets too, because they would queue behind the object's unfinished events.
+  // A stalled node declines gets too, because they would queue behind the object's unfinished
+  // events.
   #runUnlessStalled(turn: number, request: ClientRequest, caller: Caller, after?: number): void {
     const { stalls, replication, options, now } = this.#init
     const { failure } = stalls
@@ -275,13 +288,17 @@ export class Coordinator {
 
   // ── reading ──
 
-  /** The turn reads its object. If the origin has sent the versions of its copy along, that copy need not be read. */
+  /**
+   * The turn reads its object. If the origin has sent the versions of its copy along, that copy
+   * need not be read.
+   */
   read({ turn, key, scope }: ObjectsEffect & { type: 'read' }): void {
     const requester = this.#turns.get(turn)?.requester
     const origin = requester !== undefined && 'peer' in requester ? requester : undefined
     const sent = origin?.knows && { by: origin.peer, knows: origin.knows }
     const wanted = this.locks.followsAnother(turn) ? { ...scope, everyone: true } : scope
-    // The write takes its quorum from the read: that of the put or of the object, or else the higher of this node's and the origin's.
+    // The write takes its quorum from the read: that of the put or of the object, or else the
+    // higher of this node's and the origin's.
     const quorum = scope.quorum ?? raisedQuorum(this.#init.options.quorum, origin?.quorum)
     const raised = quorum === undefined ? wanted : { ...wanted, quorum }
     this.#init.replication.read(turn, key, raised, this.#init.now(), sent)
@@ -296,8 +313,9 @@ export class Coordinator {
   }
 
   /**
-   * The turn has waited behind other turns, and has read this node's copy again. A retry is checked again too, because the write of an earlier
-   * attempt may have arrived meanwhile, in the copy or in a quorum read of those turns.
+   * The turn has waited behind other turns, and has read this node's copy again. A retry is checked
+   * again too, because the write of an earlier attempt may have arrived meanwhile, in the copy or
+   * in a quorum read of those turns.
    */
   refreshed(turn: number, copy: Pick<ReadObject, 'record' | 'local'>): void {
     const { objects, now } = this.#init
@@ -340,7 +358,10 @@ export class Coordinator {
 
   // ── answered ──
 
-  /** The turn is over. A checked get that failed on this node's own copy starts again, as a forwarded one. */
+  /**
+   * The turn is over. A checked get that failed on this node's own copy starts again, as a
+   * forwarded one.
+   */
   respond(turn: number, outcome: ClientResponse): void {
     const open = this.#turns.get(turn)
     if (open === undefined) return this.#init.broken('a coordinator answered a request twice')
@@ -363,7 +384,10 @@ export class Coordinator {
     else this.#reply(requester.peer, requester.rpc, response)
   }
 
-  /** From here on the get may write, so it needs the check for duplicates that `fromPeer` has skipped. */
+  /**
+   * From here on the get may write, so it needs the check for duplicates that `fromPeer` has
+   * skipped.
+   */
   #restartAsForwarded(
     turn: number,
     { request, caller }: CheckedGet,
@@ -376,9 +400,13 @@ export class Coordinator {
     this.#admission.ended(turn, this.#init.now(), true)
   }
 
-  /** Remembers the outcome for retries, and returns the response. If the turn has done nothing, its failure may become a decline. */
+  /**
+   * Remembers the outcome for retries, and returns the response. If the turn has done nothing, its
+   * failure may become a decline.
+   */
   #recordOutcome(turn: number, open: OpenTurn, outcome: ClientResponse): ClientResponse {
-    // Defined if this node can vouch that it has run no earlier attempt of a retry. Later nodes then disregard its writes so far (receipts.ts).
+    // Defined if this node can vouch that it has run no earlier attempt of a retry. Later nodes
+    // then disregard its writes so far (receipts.ts).
     const cleared = open.effect === 'none' ? this.repeats.clearance(turn) : undefined
     const response = this.repeats.ended(turn, outcome, this.#init.now())
     if (outcome.ok || response.ok || !hasDoneNothing(open, outcome.failure)) return response
@@ -391,34 +419,40 @@ export class Coordinator {
     return { ok: false, failure: this.#marked(open.request, cause, told, cleared) }
   }
 
-  // Refuses a peer's request before its turn begins. A checked get is refused without a mark, because a decline tells the origin that this node
-  // will not write. If the message was duplicated, the turn of the other copy may be writing.
+  // Refuses a peer's request before its turn begins. A checked get is refused without a mark,
+  // because a decline tells the origin that this node will not write. If the message was
+  // duplicated, the turn of the other copy may be writing.
   #refuse(to: NodeId, { id, request, via }: Message & { type: 'request' }, failure: Failure): void {
     const told = via === undefined ? this.#marked(request, failure) : failure
     this.#reply(to, id, { ok: false, failure: told })
   }
 
   /**
-   * Marks the failure as a decline, if another node may be able to serve the request. This node must not have acted on the request.
+   * Marks the failure as a decline, if another node may be able to serve the request. This node
+   * must not have acted on the request.
    *
    * @param told what the origin is told of the failure
-   * @param cleared present if this node has run no earlier attempt of the request (see `#recordOutcome`)
+   * @param cleared present if this node has run no earlier attempt of the request (see
+   *   `#recordOutcome`)
    */
   #marked(request: ClientRequest, failure: Failure, told = failure, cleared?: string): Failure {
     // No other node can answer for this one's copy.
     if ('alone' in request) return told
     if (failure === SAME_LIMITS || this.#isLimit(request.key, failure))
       return declined(told, this.#init.limits, cleared)
-    // OUT_OF_TURN is declined too: the predecessor of this pipelined call may have been declined, and have run at the next node.
+    // OUT_OF_TURN is declined too: the predecessor of this pipelined call may have been declined,
+    // and have run at the next node.
     return isNodesOwn(failure) || failure === OUT_OF_TURN ? declined(told, TROUBLE, cleared) : told
   }
 
   #isLimit(key: Key, failure: Failure): boolean {
     const { objects, options } = this.#init
     const { code, details } = failure
-    // A full queue of one object counts as a limit: its events run one at a time, so a second node would not help.
+    // A full queue of one object counts as a limit: its events run one at a time, so a second node
+    // would not help.
     if (code === 'BUSY') return details?.retryAfterMs === undefined && objects.eventsOf(key) > 0
-    // On an open network a full node is no shared limit: each node fills up by itself, and then refuses copies too.
+    // On an open network a full node is no shared limit: each node fills up by itself, and then
+    // refuses copies too.
     const isFull = code === 'STORAGE_EXCEEDED' && details?.allowed === options.storageBytes
     return isLimit(failure) && !(isFull && options.isOpenNetwork)
   }
@@ -441,7 +475,10 @@ function quorumFailure(quorum: Quorum | undefined): Failure | undefined {
   return { code: 'QUORUM_INVALID', message }
 }
 
-/** The failure that makes the origin send the request to `first`, which it finds in the detail `decides`. */
+/**
+ * The failure that makes the origin send the request to `first`, which it finds in the detail
+ * `decides`.
+ */
 function redirectTo(first: NodeId): Failure {
   const message = `the nodes do not agree at the moment on who decides about the object, and ${first} does; try again`
   return { code: 'NO_REPLICA', message, details: { decides: first } }

@@ -1,7 +1,9 @@
-// Predicts whether an origin should try to serve a request itself (plan.ts), for a key without known traits (key-traits.ts). In a store of many active objects, most
-// requests are the first for their key at their origin, and each would read a quorum only to be declined.
+// Predicts whether an origin should try to serve a request itself (plan.ts), for a key without
+// known traits (key-traits.ts). In a store of many active objects, most requests are the first for
+// their key at their origin, and each would read a quorum only to be declined.
 //
-// After STREAK declines in a row, only one request in SAMPLE_EVERY tries, until one succeeds. A wrong prediction does not change a request's result.
+// After STREAK declines in a row, only one request in SAMPLE_EVERY tries, until one succeeds. A
+// wrong prediction does not change a request's result.
 import { type ClientResponse, HEDGE_DECLINED, type NodeId } from '@halley/model'
 import { declinedTrait, type Trait } from './key-traits.ts'
 import type { Progress } from './plan.ts'

@@ -1,15 +1,20 @@
-// Distinguishes failures of one node from failures of the request. A coordinator that has failed for a reason of its own, and has done nothing, "declines":
-// it marks its failure, and the origin asks the next node, even if it had given this one permission to write. Failures are of four kinds:
+// Distinguishes failures of one node from failures of the request. A coordinator that has failed
+// for a reason of its own, and has done nothing, "declines": it marks its failure, and the origin
+// asks the next node, even if it had given this one permission to write. Failures are of four
+// kinds:
 //
 //   kind      for example                               the origin gives up
 //   ────────  ────────────────────────────────────────  ─────────────────────────────────────────────────────────────────────────────
 //   verdict   a handler refuses, a condition fails      at once: every node would say the same
-//   limit     state, instructions, budgets, storage     when another node with the origin's own limits refuses, or after 2N nodes
-//   trouble   load, a slow link, a fault of the sandbox after N nodes; a retry in doubt after 2N, since any of these may have run it
+//   limit     state, instructions, budgets, storage     when another node with the origin's own
+//                                                       limits refuses, or after 2N nodes
+//   trouble   load, a slow link, a fault of the sandbox after N nodes; a retry in doubt after 2N,
+//             since any of these may have run it
 //   out of service, such as with a wrong clock          at the end of the list
 //
-// The mark of a limit is a digest of the node's limits. The next node does not even try if it has the same. So where all nodes are alike,
-// a handler that exceeds a limit runs once, and a budget is not multiplied.
+// The mark of a limit is a digest of the node's limits. The next node does not even try if it has
+// the same. So where all nodes are alike, a handler that exceeds a limit runs once, and a budget is
+// not multiplied.
 import { type Failure, sha256 } from '@halley/model'
 import { causeOf } from '@halley/model/retries'
 import type { DhtOptions } from '../options.ts'
@@ -26,13 +31,15 @@ const LIMIT_CODES = /_(EXCEEDED|TOO_LARGE|UNSUPPORTED)$|^(CODE|DURATION|QUORUM|T
 
 /** Whether the failure may be due to the settings or the version of the node. */
 export function isLimit({ code, details }: Failure): boolean {
-  // A method may throw any code, so its errors do not count. Nor does WALL_CLOCK_EXCEEDED: a late worker is not due to a setting.
+  // A method may throw any code, so its errors do not count. Nor does WALL_CLOCK_EXCEEDED: a late
+  // worker is not due to a setting.
   return details?.method === undefined && LIMIT_CODES.test(code) && code !== 'WALL_CLOCK_EXCEEDED'
 }
 
 /** Whether another node may serve the request. */
 export function isNodesOwn(failure: Failure): boolean {
-  // The read has looked for the context's versions at all homes, so the next node would only look again.
+  // The read has looked for the context's versions at all homes, so the next node would only look
+  // again.
   return (causeOf(failure) !== undefined && failure.code !== 'CONTEXT_AHEAD') || isLimit(failure)
 }
 
@@ -61,7 +68,8 @@ export const TROUBLE = ''
 
 /**
  * @param mark the digest of this node's limits, or TROUBLE
- * @param cleared the name of this node's last write, if it declines a retry and would remember any attempt that it had run (receipts.ts)
+ * @param cleared the name of this node's last write, if it declines a retry and would remember any
+ *   attempt that it had run (receipts.ts)
  */
 export function declined(failure: Failure, mark: string, cleared?: string): Failure {
   return {

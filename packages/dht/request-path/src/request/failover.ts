@@ -1,13 +1,17 @@
-// Decides what a request's origin (origin.ts) does when a coordinator fails: it asks the next one, or tells the client. This file sends
-// nothing itself.
+// Decides what a request's origin (origin.ts) does when a coordinator fails: it asks the next one,
+// or tells the client. This file sends nothing itself.
 //
-//   decline  A coordinator has failed for a reason of its own, and has done nothing. So the next one may serve the request (declining.ts).
-//   mark     What makes a failure a decline: the digest of the node's limits if it has reached one, and otherwise TROUBLE.
-//   doubt    A node has not run a retry, because an earlier attempt may have taken effect without its knowledge (receipts.ts).
+//   decline  A coordinator has failed for a reason of its own, and has done nothing. So the next
+//            one may serve the request (declining.ts).
+//   mark     What makes a failure a decline: the digest of the node's limits if it has reached one,
+//            and otherwise TROUBLE.
+//   doubt    A node has not run a retry, because an earlier attempt may have taken effect without
+//            its knowledge (receipts.ts).
 //
 // Invariants:
 // 1. A coordinator that has permission to write is replaced only if it declines.
-// 2. The client is never told that nothing was written while a coordinator that fell silent may still make the write.
+// 2. The client is never told that nothing was written while a coordinator that fell silent may
+//    still make the write.
 import {
   type Failure,
   HEDGE_DECLINED,
@@ -34,7 +38,10 @@ export type Decision =
   | { readonly do: 'ask next'; readonly redirect?: NodeId }
   | { readonly do: 'fail'; readonly failure: Failure }
 
-/** Failures of an origin that serves a request itself, which might not recur at the coordinator. Nothing was written. */
+/**
+ * Failures of an origin that serves a request itself, which might not recur at the coordinator.
+ * Nothing was written.
+ */
 const ORIGIN_FAILURES: ReadonlySet<string> = new Set([
   ...OUT_OF_SERVICE,
   HEDGE_DECLINED,
@@ -85,7 +92,8 @@ export class Failover {
       return { do: 'ask next' }
     }
 
-    // A first attempt that its retry has overtaken must not go on to a node that might miss the retry's receipt.
+    // A first attempt that its retry has overtaken must not go on to a node that might miss the
+    // retry's receipt.
     if (isDoubt(failure) && !route.caller.attempt?.elapsedMs) return refuse(route, failure)
     if (cleared !== undefined) route.cleared = [...route.cleared, [by, cleared]]
     // The node may have run an attempt after the one whose refusal a later node remembers.
@@ -107,8 +115,9 @@ export class Failover {
     return { do: 'ask first' }
   }
 
-  // A coordinator that gets no lock for a request with conditions names the node that decides. The request goes there even if this node
-  // considers it down, but only once: the other node may be wrong.
+  // A coordinator that gets no lock for a request with conditions names the node that decides. The
+  // request goes there even if this node considers it down, but only once: the other node may be
+  // wrong.
   #redirected(route: Route, decider: NodeId, failure: Failure): Decision {
     route.refusal ??= failure
     if (route.refusers.includes(decider))
@@ -118,7 +127,10 @@ export class Failover {
     return { do: 'ask next', redirect: decider }
   }
 
-  /** The node has done nothing, because of a limit or of trouble. declining.ts says how many more are asked. */
+  /**
+   * The node has done nothing, because of a limit or of trouble. declining.ts says how many more
+   * are asked.
+   */
   #declined(route: Route, by: NodeId, failure: Failure, mark: string): Decision {
     const { self, limits, options } = this.#init
     const mayHaveTakenEffect = isDoubt(failure) || route.refusal?.details?.outcome !== undefined
@@ -128,10 +140,12 @@ export class Failover {
     route.declines++
 
     const refusal = route.refusal ?? this.#unreachable(route)
-    // Fallbacks are asked too if one of them may have higher limits, or may remember the earlier attempt.
+    // Fallbacks are asked too if one of them may have higher limits, or may remember the earlier
+    // attempt.
     const homes = Math.max(2, options.quorum.n)
     const maxDeclines = isLimit(refusal) || mayHaveTakenEffect ? 2 * homes : homes
-    // Another node with the same limits as this one has refused. The nodes are then taken to be alike, so the rest would refuse too.
+    // Another node with the same limits as this one has refused. The nodes are then taken to be
+    // alike, so the rest would refuse too.
     const peerHasOwnLimits = mark === limits && by !== self
     if (route.declines >= maxDeclines || peerHasOwnLimits) return refuse(route, refusal)
     return { do: 'ask next' }
@@ -142,7 +156,10 @@ export class Failover {
     return failureForClient(route, route.refusal ?? this.#unreachable(route))
   }
 
-  /** The failure of a request whose time is up. The reason of an earlier decline tells the client more than a timeout would. */
+  /**
+   * The failure of a request whose time is up. The reason of an earlier decline tells the client
+   * more than a timeout would.
+   */
   timedOut(route: Route): Failure {
     if (route.declines > 0 && route.refusal !== undefined && route.state !== 'permitted') {
       route.mayHaveRun = true
@@ -174,7 +191,10 @@ function refuse(route: Route, failure: Failure): Decision {
   return { do: 'fail', failure: failureForClient(route, failure) }
 }
 
-/** Invariant 2. A refusal promises that nothing was written, so it becomes a TIMEOUT if an earlier coordinator may still write. */
+/**
+ * Invariant 2. A refusal promises that nothing was written, so it becomes a TIMEOUT if an earlier
+ * coordinator may still write.
+ */
 function failureForClient(route: Route, failure: Failure): Failure {
   if (!isInDoubt(route)) return failure
   if (INCONCLUSIVE.has(failure.code))
@@ -184,9 +204,9 @@ function failureForClient(route: Route, failure: Failure): Failure {
 }
 
 /**
- * Whether a failure without a mark, such as that of a checked get, can count as a decline: it is the node's
- * own, and has had no effect. Only a first attempt counts, because a node may answer a retry from memory,
- * with the failure of a handler that has called other nodes.
+ * Whether a failure without a mark, such as that of a checked get, can count as a decline: it is
+ * the node's own, and has had no effect. Only a first attempt counts, because a node may answer a
+ * retry from memory, with the failure of a handler that has called other nodes.
  */
 function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   const mayHaveWritten = ['TIMEOUT', 'WRITE_QUORUM_UNMET'].includes(failure.code)
@@ -194,7 +214,10 @@ function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   return isFirst && !mayHaveWritten && failure.details?.outcome === undefined && isNodesOwn(failure)
 }
 
-/** Whether the failure says that its node did not run a retry, because an earlier attempt may have taken effect (receipts.ts). */
+/**
+ * Whether the failure says that its node did not run a retry, because an earlier attempt may have
+ * taken effect (receipts.ts).
+ */
 function isDoubt(failure: Failure): boolean {
   return failure.message === OUTCOME_UNKNOWN.message && isNodesOwn(failure)
 }
@@ -207,6 +230,7 @@ function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
   if (isDoubt(earlier)) return failure.code === 'BUSY'
   if (isLimit(earlier)) return false
   if (earlier.code !== 'BUSY') return true
-  // If the homes are busy, the next node is no home, so they withhold their copies from it. That tells the client nothing new.
+  // If the homes are busy, the next node is no home, so they withhold their copies from it. That
+  // tells the client nothing new.
   return failure.details?.withheld === undefined && !isDoubt(failure)
 }

@@ -1,4 +1,5 @@
-// The entry point for requests from this node's clients: verifies and admits each one, and answers it exactly once.
+// The entry point for requests from this node's clients: verifies and admits each one, and answers
+// it exactly once.
 //
 //   client ──► proof ──► queue of large writes ──► admission ──► origin.ts ──► wait for a later reply ──► client
 //                │                 │                    │
@@ -6,8 +7,9 @@
 //
 // A request for an ordered object goes to interfaces/cores/src/ordered.ts instead of origin.ts.
 //
-// The proof is a user's signature of the request. Admission limits the requests in flight. A later reply is long polling: if a get with a `capability` has an
-// empty response, its client waits until the object replies in a later event (replies.ts).
+// The proof is a user's signature of the request. Admission limits the requests in flight. A later
+// reply is long polling: if a get with a `capability` has an empty response, its client waits until
+// the object replies in a later event (replies.ts).
 import {
   type Caller,
   type ClientRequest,
@@ -43,8 +45,8 @@ export class Intake {
   readonly replies: Replies
   readonly #init: IntakeInit
   /**
-   * One admission limit for each Raft group, and one for all always-writable objects. Otherwise requests that wait for a lost majority would crowd out all
-   * others.
+   * One admission limit for each Raft group, and one for all always-writable objects. Otherwise
+   * requests that wait for a lost majority would crowd out all others.
    */
   readonly #admissions = new Map<number | undefined, Admission>()
   readonly #largeWrites: LargeWrites

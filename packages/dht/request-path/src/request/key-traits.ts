@@ -1,11 +1,13 @@
-// A cache of what earlier requests have shown about a key's handlers, such as that they have side effects. plan.ts uses it to choose how to route a request
-// (its way). A trait only saves a wasted attempt or a round trip: if it is wrong or has been evicted, the request
-// is slower, and its result is the same.
+// A cache of what earlier requests have shown about a key's handlers, such as that they have side
+// effects. plan.ts uses it to choose how to route a request (its way). A trait only saves a wasted
+// attempt or a round trip: if it is wrong or has been evicted, the request is slower, and its
+// result is the same.
 import { type ClientRequest, isGetOrCall, type Key, LruMap } from '@halley/model'
 
 /** A bit for each trait. */
 const TRAITS = {
-  // The origin could not serve the request itself. Each kind of request has its own bit: an object whose puts need the coordinator may still let any home answer gets.
+  // The origin could not serve the request itself. Each kind of request has its own bit: an object
+  // whose puts need the coordinator may still let any home answer gets.
   'get declined': 1,
   'watch declined': 2,
   'put declined': 4,

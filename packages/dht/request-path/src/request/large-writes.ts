@@ -1,5 +1,6 @@
-// Limits the memory that large values take. A write needs several times the size of its value until all copies have been sent. So only a
-// few run at a time, and the others queue. When the queue is full, further ones are refused, because they would wait too long.
+// Limits the memory that large values take. A write needs several times the size of its value until
+// all copies have been sent. So only a few run at a time, and the others queue. When the queue is
+// full, further ones are refused, because they would wait too long.
 import { type ClientRequest, type Failure, VALUE_BYTES } from '@halley/model'
 
 const MIB = 1024 * 1024
@@ -20,7 +21,10 @@ export class LargeWrites {
     this.#refuse = refuse
   }
 
-  /** Calls `begin` when there is room for the request: at once, unless it has a large value. `ended` has to follow. */
+  /**
+   * Calls `begin` when there is room for the request: at once, unless it has a large value. `ended`
+   * has to follow.
+   */
   enter(id: number, request: ClientRequest, begin: () => void): void {
     const bytes = valueBytes(request)
     if (bytes <= VALUE_BYTES) return begin()

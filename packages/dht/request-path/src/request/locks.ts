@@ -1,11 +1,15 @@
-// Per-key locks that keep two coordinators that are both up from deciding about one object at the same time. Each node has a lock for each key, and can lend
-// it to a peer. One node holds a lock at a time, for any number of its turns (executions of events).
+// Per-key locks that keep two coordinators that are both up from deciding about one object at the
+// same time. Each node has a lock for each key, and can lend it to a peer. One node holds a lock at
+// a time, for any number of its turns (executions of events).
 //
 //   - A coordinator holds its own lock during every turn that may write.
-//   - If the request has conditions, or another node has refused it, the coordinator first borrows the lock of the first node of the key's
-//     list that is up. So that node still orders these requests, although it does not serve them.
-//   - A lender or a holder that does not answer a ping is passed over, like any node that is down. Then two nodes may write.
-//   - On an open network, a stranger (a borrower that is neither a replica of the key nor allowed to export) may keep others waiting only briefly.
+//   - If the request has conditions, or another node has refused it, the coordinator first borrows
+//     the lock of the first node of the key's list that is up. So that node still orders these
+//     requests, although it does not serve them.
+//   - A lender or a holder that does not answer a ping is passed over, like any node that is down.
+//     Then two nodes may write.
+//   - On an open network, a stranger (a borrower that is neither a replica of the key nor allowed
+//     to export) may keep others waiting only briefly.
 //
 // Locks are taken in the order of the list, so no two nodes wait for each other.
 import {
@@ -67,14 +71,20 @@ interface Held {
   readonly key: Key
   readonly need: Need | undefined
   loan?: { readonly from: NodeId; readonly id: MessageId }
-  /** For a request with conditions: the latest time to begin the write, because the lender takes its lock back soon after. */
+  /**
+   * For a request with conditions: the latest time to begin the write, because the lender takes its
+   * lock back soon after.
+   */
   writesUntil?: Millis
 }
 
 /** How often a lock that is lent or awaited is checked. */
 const CHECK_MS = 250
 
-/** The share of a lease within which a borrower may begin to write. The rest is for the messages and the write. */
+/**
+ * The share of a lease within which a borrower may begin to write. The rest is for the messages and
+ * the write.
+ */
 const USABLE_LEASE = 0.8
 
 /** The claims that a lock may have when a peer adds one. */
@@ -83,7 +93,10 @@ const CLAIMS = 4_096
 /** Keys whose last loan is remembered. */
 const LENT_KEYS = 10_000
 
-/** The milliseconds for which a stranger may keep others waiting, over all keys. Beyond them it is lent nothing. */
+/**
+ * The milliseconds for which a stranger may keep others waiting, over all keys. Beyond them it is
+ * lent nothing.
+ */
 const WAITING: Rate = { size: 3_000, gain: 10, everyMs: 1_000 }
 const STRANGERS = 256
 
@@ -96,7 +109,10 @@ export class Locks {
   readonly #init: LocksInit
   readonly #locks = new TransitMap<Key, Lock>()
   readonly #turns = new TransitMap<number, Held>()
-  /** For each key: when its lock last came back from a peer, and the first turn that has read the object since (`followsAnother`). */
+  /**
+   * For each key: when its lock last came back from a peer, and the first turn that has read the
+   * object since (`followsAnother`).
+   */
   readonly #returned = new LruMap<Key, { readonly at: Millis; firstTurn?: number }>(LENT_KEYS)
   readonly #allowances = new LruMap<NodeId, TokenBucket>(STRANGERS)
   readonly #checks = new Deadlines<Lock>()
@@ -109,7 +125,8 @@ export class Locks {
 
   /**
    * Takes the turn's locks, then calls `done`. The caller must call `release`.
-   * @param done gets the node that has to decide instead, if the request has conditions and that node lends no lock
+   * @param done gets the node that has to decide instead, if the request has conditions and that
+   *   node lends no lock
    */
   acquire(turn: number, key: Key, need: Need | undefined, done: (decider?: NodeId) => void): void {
     const { self, replication, now } = this.#init
@@ -137,8 +154,9 @@ export class Locks {
   }
 
   /**
-   * Whether the turn has to read all homes, because another node may have coordinated the key just before it. That node's write need not be
-   * in this node's copy yet. Without conditions only the first turn does: such reads are slow, and on a busy key they would cause more loans.
+   * Whether the turn has to read all homes, because another node may have coordinated the key just
+   * before it. That node's write need not be in this node's copy yet. Without conditions only the
+   * first turn does: such reads are slow, and on a busy key they would cause more loans.
    */
   followsAnother(turn: number): boolean {
     const held = this.#turns.get(turn)
@@ -185,8 +203,9 @@ export class Locks {
         this.#borrow(held, earlier.slice(earlier.indexOf(lender) + 1), need, done)
       }
     })
-    // The lender may take long to answer. If the ping times out, the lender is suspected, and that ends the wait (Rpcs.silent).
-    // Later lenders that are known to be slow are pinged now too, so that they do not take a second each.
+    // The lender may take long to answer. If the ping times out, the lender is suspected, and that
+    // ends the wait (Rpcs.silent). Later lenders that are known to be slow are pinged now too, so
+    // that they do not take a second each.
     for (const node of earlier)
       if (node === lender || (!isDown(node) && replication.shared.rpcs.isSlow(node)))
         this.#ping(node, () => {})
@@ -304,7 +323,8 @@ export class Locks {
       lock.isWatched = false
       const [isLent, isAwaited] = [lock.holder !== this.#init.self, lock.waiting.length > 0]
       if (this.#locks.get(lock.key) !== lock || !(isLent || isAwaited)) continue
-      // A stranger pays for the time in which it keeps others waiting, even if that overdraws its allowance.
+      // A stranger pays for the time in which it keeps others waiting, even if that overdraws its
+      // allowance.
       if (isAwaited && lock.allowance?.take(now, CHECK_MS) === false)
         lock.allowance.charge(CHECK_MS)
       if (now >= lock.until) this.#pass(lock)

@@ -1,5 +1,6 @@
-// A request at its origin, the node that the client asked. The origin tries one route ("way") after another until it has an answer. Usually it
-// asks the key's coordinator. Read the table in plan.ts first: it defines the ways.
+// A request at its origin, the node that the client asked. The origin tries one route ("way") after
+// another until it has an answer. Usually it asks the key's coordinator. Read the table in plan.ts
+// first: it defines the ways.
 //
 //   locating ──► serving ──────────────────────────────────┐
 //      │           │ declined                              │
@@ -8,15 +9,17 @@
 //                 ▲  │ └───────────────────────────────────▲
 //                 └──┘ the coordinator is lost, silent or unable to serve: the next one is asked
 //
-// A coordinator that is late gets a ping. If it does not answer that either, the next one is asked long before the request times out.
-// If the ping is late too, the other homes that may be slow get one, so that all slow homes are skipped together.
-// While the origin is joining the network, a request that finds too few replicas returns to `locating`, and waits there for more nodes.
+// A coordinator that is late gets a ping. If it does not answer that either, the next one is asked
+// long before the request times out. If the ping is late too, the other homes that may be slow get
+// one, so that all slow homes are skipped together. While the origin is joining the network, a
+// request that finds too few replicas returns to `locating`, and waits there for more nodes.
 //
 // route.ts defines the states, and failover.ts decides what follows the failure of a coordinator.
 //
 // Invariants:
 // 1. A request is answered exactly once.
-// 2. Only the node that was asked last can answer the request, or get permission to write (permission.ts).
+// 2. Only the node that was asked last can answer the request, or get permission to write
+//    (permission.ts).
 // 3. At most one coordinator has that permission, and no other is asked while it does.
 import {
   type Caller,
@@ -51,9 +54,13 @@ export interface OriginInit
     readonly placement?: string
   }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'check' | 'expire'>
-  /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
+  /**
+   * Whether this node has yet to meet nodes that may have the only copies of a key. Default: no.
+   */
   readonly isJoining?: () => boolean
-  /** The lowest quorum that other coordinators may use for this node's requests. Default: its own. */
+  /**
+   * The lowest quorum that other coordinators may use for this node's requests. Default: its own.
+   */
   readonly demandedQuorum?: () => Quorum | undefined
   readonly hasParted?: OriginView['hasParted']
   /** This node is to serve the request itself. Answered by `answered`. */
@@ -82,7 +89,10 @@ const ABANDONED: Failure = {
   message: 'the client has stopped waiting; a write may or may not have been made'
 }
 
-/** Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that this one does not. */
+/**
+ * Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that
+ * this one does not.
+ */
 function showsOutdatedList({ code, details }: Failure, list: PreferenceList): boolean {
   if (code === 'READ_QUORUM_UNMET') return details?.withheld !== undefined
   const decider = details?.decides
@@ -99,7 +109,10 @@ export class Origin {
   readonly #deadlines = new Deadlines<Due>()
   readonly #failover: Failover
   readonly #streaks: DeclineStreaks
-  /** What plan.ts knows of this node. `checkable` counts the gets that could be checked; one in 16 is forwarded instead, for read repair. */
+  /**
+   * What plan.ts knows of this node. `checkable` counts the gets that could be checked; one in 16
+   * is forwarded instead, for read repair.
+   */
   readonly #view: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
   readonly #pinged = new Set<NodeId>()
@@ -157,7 +170,8 @@ export class Origin {
     })
   }
 
-  // Two coordinators may both write a put with a context. The serial shows that their versions are one request.
+  // Two coordinators may both write a put with a context. The serial shows that their versions are
+  // one request.
   #withSerial(request: ClientRequest, caller: Caller): Caller {
     const hasContext =
       request.op === 'put' && request.value !== undefined && request.context !== undefined
@@ -186,7 +200,8 @@ export class Origin {
   #tryNext(route: Route, after?: 'silence' | 'refusal', redirect?: NodeId): void {
     const { id, request } = route
     const { self, replication, serve, took, now } = this.#init
-    // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
+    // The request may have begun with an old preference list that was being refreshed, so the
+    // latest one is taken.
     if (after !== undefined)
       route.list = replication.shared.preferences.latest(request.key) ?? route.list
     const delivery = plan(route, this.#view, redirect)
@@ -273,7 +288,8 @@ export class Origin {
     route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', due)
   }
 
-  // The caller, with the retry's age updated: the coordinator needs it (receipts.ts). After a pause of this node the age is unknown, and counts as infinite.
+  // The caller, with the retry's age updated: the coordinator needs it (receipts.ts). After a pause
+  // of this node the age is unknown, and counts as infinite.
   #callerOf(route: Route): Caller {
     const { startedAt, mark, cleared } = route
     const mayHaveWaited = startedAt < this.#backlogUntil
@@ -298,8 +314,9 @@ export class Origin {
     route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', due)
   }
 
-  // Pings the homes that would be asked next. It skips those that are known to answer promptly: one lost ping would make such a home seem down,
-  // and the node that coordinates in its place would write siblings. It also skips those that it would have to dial.
+  // Pings the homes that would be asked next. It skips those that are known to answer promptly: one
+  // lost ping would make such a home seem down, and the node that coordinates in its place would
+  // write siblings. It also skips those that it would have to dial.
   #pingHomes(route: Route): void {
     const { replication, options, self } = this.#init
     const { state, asked, list, tried } = route
@@ -311,7 +328,8 @@ export class Origin {
     }
   }
 
-  // If the ping times out, the node is suspected, and every request that waits for it moves on (Rpcs.silent).
+  // If the ping times out, the node is suspected, and every request that waits for it moves on
+  // (Rpcs.silent).
   #ping(route: Route, to: NodeId): void {
     const { replication, options, now } = this.#init
     if (this.#pinged.has(to)) return
@@ -329,7 +347,10 @@ export class Origin {
 
   // ── asking, for a checked get ──
 
-  /** Accepts a reply from the coordinator's own copy if the other homes know nothing newer. Otherwise the get is sent again, unchecked. */
+  /**
+   * Accepts a reply from the coordinator's own copy if the other homes know nothing newer.
+   * Otherwise the get is sent again, unchecked.
+   */
   #answeredChecked(route: Route, by: NodeId, check: Check, response: ClientResponse): void {
     const { traits, replication } = this.#init
     if (!response.ok || response.op !== 'get' || !response.alone) {
@@ -349,7 +370,10 @@ export class Origin {
 
   // ── permitted ──
 
-  /** A node asks for permission to write. Only the node that is asked now gets it, and only until the request times out. */
+  /**
+   * A node asks for permission to write. Only the node that is asked now gets it, and only until
+   * the request times out.
+   */
   permits(id: number, by: NodeId): boolean {
     const route = this.#routes.get(id)
     if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
@@ -409,7 +433,9 @@ export class Origin {
     this.#fail(route, this.#failover.timedOut(route))
   }
 
-  /** Fails the request, unless it has had no effect and a better preference list may still save it. */
+  /**
+   * Fails the request, unless it has had no effect and a better preference list may still save it.
+   */
   #fail(route: Route, failure: Failure): void {
     const { now, isJoining } = this.#init
     const mayRepeat = route.state !== 'permitted' && !route.mayHaveRun && now() < route.until
@@ -452,7 +478,10 @@ export class Origin {
     })
   }
 
-  /** Tries again when the key's list has changed, or the join is over. If neither happens in time, the client gets the failure. */
+  /**
+   * Tries again when the key's list has changed, or the join is over. If neither happens in time,
+   * the client gets the failure.
+   */
   #awaitJoin(route: Route, failure: Failure): void {
     const { replication, isJoining, now } = this.#init
     const { id, request, until } = route

@@ -1,10 +1,12 @@
-// Chooses how a request is routed. Each kind of route is called a way. This is the best file of the package to read first.
+// Chooses how a request is routed. Each kind of route is called a way. This is the best file of the
+// package to read first.
 //
-// Any node accepts a request from its client; that node is the request's origin. The key's homes are the first N nodes of its preference
-// list, and its coordinator is the first node of that list that is up. `plan` takes the first way in this table whose condition holds.
-// Round trips are those of a get with R = 2. A write adds one for its copies, and one if it needs permission (permission.ts).
-// An "ordinary get" asks a quorum for the object's answer, and not for its source or for a single copy. A watcher is a client that follows
-// an object's changes.
+// Any node accepts a request from its client; that node is the request's origin. The key's homes
+// are the first N nodes of its preference list, and its coordinator is the first node of that list
+// that is up. `plan` takes the first way in this table whose condition holds. Round trips are those
+// of a get with R = 2. A write adds one for its copies, and one if it needs permission
+// (permission.ts). An "ordinary get" asks a quorum for the object's answer, and not for its source
+// or for a single copy. A watcher is a client that follows an object's changes.
 //
 //   way          condition                                what happens                        trips  on failure
 //   ───────────  ───────────────────────────────────────  ──────────────────────────────────  ─────  ──────────────────────────────────
@@ -33,23 +35,29 @@
 //   own-copy     The client asks for the copy of its      The origin answers from its copy,   0      The client gets the failure.
 //                own node.                                if that changes nothing.
 //
-// Handlers run only at homes, except a watcher's. So on the short way an origin that is no home can use a copy only of a plain value. For
-// an object with an onGet, it asks the coordinator for the reply from its own copy instead (a "checked" get). One such get in 16 is
-// forwarded, for read repair. replication/coordinate/short-reads.ts asks the homes in both cases.
+// Handlers run only at homes, except a watcher's. So on the short way an origin that is no home can
+// use a copy only of a plain value. For an object with an onGet, it asks the coordinator for the
+// reply from its own copy instead (a "checked" get). One such get in 16 is forwarded, for read
+// repair. replication/coordinate/short-reads.ts asks the homes in both cases.
 //
-// Only the coordinator may run a handler with side effects, so the short way and a put at another home are optimistic. Neither takes a
-// retry, a request with conditions, or one that waits for a later reply. When a key's handlers turn out to rule one out, the origin
-// remembers it (key-traits.ts), and after many such keys in a row it stops trying (decline-streaks.ts). In a network that is open to
-// strangers only homes may read copies, so an origin that is no home forwards its gets. So does one that would have to dial a home: a
-// connection costs far more than the short way saves. A visiting node of the overlay looks up only the homes, so it always asks for the reply.
+// Only the coordinator may run a handler with side effects, so the short way and a put at another
+// home are optimistic. Neither takes a retry, a request with conditions, or one that waits for a
+// later reply. When a key's handlers turn out to rule one out, the origin remembers it
+// (key-traits.ts), and after many such keys in a row it stops trying (decline-streaks.ts). In a
+// network that is open to strangers only homes may read copies, so an origin that is no home
+// forwards its gets. So does one that would have to dial a home: a connection costs far more than
+// the short way saves. A visiting node of the overlay looks up only the homes, so it always asks
+// for the reply.
 //
-// Invariant: `plan` changes nothing, and never chooses the same coordinator twice unless another one redirects to it.
+// Invariant: `plan` changes nothing, and never chooses the same coordinator twice unless another
+// one redirects to it.
 //
 // The other files of this folder, in the order in which a request passes them:
 //
 //   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (route.ts, plan.ts)
 //   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts) ──► the objects core ──► permission.ts
-//   at the origin again  failover.ts and declining.ts, if it has failed; replies.ts, if the client waits for a later reply
+//   at the origin again  failover.ts and declining.ts, if it has failed; replies.ts, if the client
+//                        waits for a later reply
 import {
   type Caller,
   type ClientRequest,
@@ -100,7 +108,10 @@ export interface Progress {
   readonly tried: ReadonlySet<NodeId>
 }
 
-/** One get in this many is forwarded instead of checked, so that its coordinator finds and repairs stale homes. */
+/**
+ * One get in this many is forwarded instead of checked, so that its coordinator finds and repairs
+ * stale homes.
+ */
 const UNCHECKED_EVERY = 16
 
 /**
@@ -174,12 +185,18 @@ function mayBeChecked(
   )
 }
 
-/** Whether the request is a put of a plain value with a context. Those without one meet at the coordinator, so that each replaces the last. */
+/**
+ * Whether the request is a put of a plain value with a context. Those without one meet at the
+ * coordinator, so that each replaces the last.
+ */
 function isDynamoPut(request: ClientRequest): boolean {
   return request.op === 'put' && request.code === undefined && !replacesUnseen(request)
 }
 
-/** Whether the request is a get of the object's answer from a quorum, and not of its source or of a single copy. */
+/**
+ * Whether the request is a get of the object's answer from a quorum, and not of its source or of a
+ * single copy.
+ */
 function isOrdinaryGet(request: ClientRequest): boolean {
   return isGetOrCall(request) && request.alone !== true && !('source' in request)
 }
@@ -191,9 +208,11 @@ function needsCoordinator(
 ): boolean {
   // Two nodes that evaluate a condition at the same time could both find it true.
   if (conditionsOf(request) !== undefined) return true
-  // Only the coordinator remembers answers for retries. The first attempt at a get gets there anyway if it has a side effect.
+  // Only the coordinator remembers answers for retries. The first attempt at a get gets there
+  // anyway if it has a side effect.
   const isFirstGet = isGetOrCall(request) && attempt?.elapsedMs === 0 && attempt.after === undefined
   if (attempt !== undefined && !isFirstGet) return true
-  // A later reply is sent by a handler at the coordinator. An object that calls itself would wait here for its own handler to end.
+  // A later reply is sent by a handler at the coordinator. An object that calls itself would wait
+  // here for its own handler to end.
   return capability !== undefined || object === request.key
 }

@@ -1,17 +1,20 @@
-// Signs and verifies requests. The signature, with its claims, is called a proof. A user has an Ed25519 key and signs each request, so that no
-// node on its way can forge it, change it, or send it to another object. The node that the client asked checks the proof, and so does the
-// node that runs the handlers.
+// Signs and verifies requests. The signature, with its claims, is called a proof. A user has an
+// Ed25519 key and signs each request, so that no node on its way can forge it, change it, or send
+// it to another object. The node that the client asked checks the proof, and so does the node that
+// runs the handlers.
 //
 //   proof       a JWT: header, claims and signature in base64url, with dots between them
 //   header      {"alg":"EdDSA"}, perhaps with "typ":"JWT"
 //   claims      sub      public key of the user, in base64url
 //               iat      when it was signed, in seconds since 1970
 //               jti      id of the request, the same for its retries (receipts.ts)
-//               aud      names of the cluster that it is for, as GET /v1/hello gives them (interfaces/library/src/auth/audience.ts). Default: any cluster
+//               aud      names of the cluster that it is for, as GET /v1/hello gives them
+//                        (interfaces/library/src/auth/audience.ts). Default: any cluster
 //               nbf, exp optional: they shorten the time for which the proof is valid
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
-//               unnamed        optional: those of n, r and w that a signing node has filled in from its defaults
+//               unnamed        optional: those of n, r and w that a signing node has filled in from
+//                              its defaults
 import {
   bareKey,
   type Caller,
@@ -43,7 +46,10 @@ import {
   type VersionVector
 } from '@halley/model'
 
-/** A request is accepted for this long before and after it was signed, because the clocks of clients differ. */
+/**
+ * A request is accepted for this long before and after it was signed, because the clocks of clients
+ * differ.
+ */
 const PROOF_MS = 5 * 60_000
 
 /** `Ed25519` is the newer name of the algorithm. */
@@ -67,9 +73,15 @@ interface Claims {
   readonly unnamed?: PutRequest['unnamed']
 }
 
-/** What a proof is checked with. The cores have no cryptography and do not know the cluster's secrets. */
+/**
+ * What a proof is checked with. The cores have no cryptography and do not know the cluster's
+ * secrets.
+ */
 export interface Verifier {
-  /** Whether `user` has signed the text. The key and the signature are in base64url. It may throw if the key is malformed. */
+  /**
+   * Whether `user` has signed the text. The key and the signature are in base64url. It may throw if
+   * the key is malformed.
+   */
   readonly isSigned: (user: string, text: string, signature: string) => boolean
   readonly isOwnCluster: (name: string) => boolean
 }
@@ -81,7 +93,9 @@ export class Proofs {
   readonly #options: ProofsOptions
   readonly #wall: () => Millis
   readonly #verifier: Verifier | undefined
-  /** The hashes of proofs with a valid signature. A watcher shows its proof again for each state. */
+  /**
+   * The hashes of proofs with a valid signature. A watcher shows its proof again for each state.
+   */
   readonly #authentic = new LruMap<string, true>(CACHED_PROOFS)
 
   /**
@@ -94,7 +108,10 @@ export class Proofs {
     this.#verifier = verifier
   }
 
-  /** Checks the proofs of a request, if it has any. Returns the caller with its user. A `login` replaces a proof: it is the user as the origin reports it. */
+  /**
+   * Checks the proofs of a request, if it has any. Returns the caller with its user. A `login`
+   * replaces a proof: it is the user as the origin reports it.
+   */
   prove(request: ClientRequest, caller: Caller): Caller | Failure {
     const refusal =
       'claim' in request && request.claim && this.#claimRefusal(request, request.claim)
@@ -143,8 +160,9 @@ export class Proofs {
       return OTHER_CLUSTER
     const expired = expiryFailure(claims, this.#wall())
     if (expired !== undefined) return expired
-    // A replayed proof must not repeat a write or a call, so those get an `attempt`, by which the coordinator recognizes a retry. The caller's own takes
-    // precedence. It has the signed lifetime, because a put's `expiresAt` differs in each attempt.
+    // A replayed proof must not repeat a write or a call, so those get an `attempt`, by which the
+    // coordinator recognizes a retry. The caller's own takes precedence. It has the signed
+    // lifetime, because a put's `expiresAt` differs in each attempt.
     if (request.op === 'get' || request.op === 'inspect') return { ...caller, user }
     const lifetime =
       request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
@@ -196,7 +214,10 @@ function decodePart(part: string): unknown {
   return JSON.parse(Buffer.from(part, 'base64url').toString())
 }
 
-/** Whether the JWT's header is acceptable. Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
+/**
+ * Whether the JWT's header is acceptable. Other members, such as `kid`, are ignored, unless `crit`
+ * forbids that (RFC 7515, section 4).
+ */
 function isHeader(header: string): boolean {
   const { alg, typ = 'JWT', crit } = decodePart(header) as Record<string, unknown>
   return (
@@ -262,8 +283,8 @@ export function proofOf(
 }
 
 /**
- * The text that the claim `req` is the hash of. It has everything that changes what a request does; packages/interfaces/client/src/user.ts makes the
- * same.
+ * The text that the claim `req` is the hash of. It has everything that changes what a request does;
+ * packages/interfaces/client/src/user.ts makes the same.
  * @throws Error if the request has something that nobody can sign
  */
 function signedPart(request: ClientRequest): string {
@@ -285,8 +306,9 @@ function signedPart(request: ClientRequest): string {
       Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'> &
       Pick<DeleteRequest, 'force'>
   >
-  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`. A
-  // `claim` has its own signature, and `force` is not the user's right. The proof's own `unnamed` overrides the request's.
+  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let
+  // a get change more. Nor does `ownedBy`. A `claim` has its own signature, and `force` is not the
+  // user's right. The proof's own `unnamed` overrides the request's.
   const {
     quorum: _quorum,
     expiresAt: _end,
@@ -321,7 +343,10 @@ function signedPart(request: ClientRequest): string {
   ])
 }
 
-/** Whether the request has the lifetime and the numbers of copies that the user wants. @param base the nodes' defaults */
+/**
+ * Whether the request has the lifetime and the numbers of copies that the user wants.
+ * @param base the nodes' defaults
+ */
 function hasSignedOptions(
   request: ClientRequest,
   { iat, ttl, n, r, w }: Claims,

@@ -1,30 +1,38 @@
-// Makes requests with an id idempotent: each takes effect at most once. A client that has lost an answer sends its request again, through
-// any node. The coordinator recognizes the id:
+// Makes requests with an id idempotent: each takes effect at most once. A client that has lost an
+// answer sends its request again, through any node. The coordinator recognizes the id:
 //
 //   the id is                     the request
-//   remembered                    gets the first answer; if it is another request with that id, it is refused
+//   remembered                    gets the first answer; if it is another request with that id, it
+//                                 is refused
 //   in flight                     waits for the attempt that is in flight
 //   unknown                       is carried out
-//   unknown, but in doubt         is carried out only if that cannot be a second effect; otherwise it fails with OUTCOME_UNKNOWN
+//   unknown, but in doubt         is carried out only if that cannot be a second effect; otherwise
+//                                 it fails with OUTCOME_UNKNOWN
 //
-// A retry is in doubt if an earlier attempt may have taken effect without this node remembering it. A retry says how long ago its first
-// attempt was sent. It is in doubt if since then this node has started, was paused, has lost a peer or has dropped an answer, or another node
-// has written the object. It is also in doubt if another node precedes this one in the key's list.
+// A retry is in doubt if an earlier attempt may have taken effect without this node remembering it.
+// A retry says how long ago its first attempt was sent. It is in doubt if since then this node has
+// started, was paused, has lost a peer or has dropped an answer, or another node has written the
+// object. It is also in doubt if another node precedes this one in the key's list.
 //
-// A node in doubt declines the retry (declining.ts), because the next one may remember the answer. A node that declines a retry, and would remember
-// any attempt that it has run, "clears" it. Later nodes then disregard that node, and its writes so far.
+// A node in doubt declines the retry (declining.ts), because the next one may remember the answer.
+// A node that declines a retry, and would remember any attempt that it has run, "clears" it. Later
+// nodes then disregard that node, and its writes so far.
 //
-// A retry may also overtake its first attempt, which then arrives late, and perhaps at another coordinator. So the write of a retry leaves
-// a receipt in the record (dht/model/src/record/receipts.ts). Any attempt that finds its own receipt fails with OUTCOME_UNKNOWN.
+// A retry may also overtake its first attempt, which then arrives late, and perhaps at another
+// coordinator. So the write of a retry leaves a receipt in the record
+// (dht/model/src/record/receipts.ts). Any attempt that finds its own receipt fails with
+// OUTCOME_UNKNOWN.
 //
-// An origin that misses a refusal moves on, and the next coordinator may make the write. So the retry of a write reads the object before it
-// gets a remembered refusal. If another node has written meanwhile, or the read fails, the refusal says that the outcome is unknown.
+// An origin that misses a refusal moves on, and the next coordinator may make the write. So the
+// retry of a write reads the object before it gets a remembered refusal. If another node has
+// written meanwhile, or the read fails, the refusal says that the outcome is unknown.
 //
-// A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
-// method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
-// retry must not run after later ones.
+// A get is remembered only if it changed something or called another object, so plain gets take no
+// memory. The call of a method is also remembered unless it is known to be a first attempt: clients
+// pipeline such calls (`Attempt.after`), and a retry must not run after later ones.
 //
-// A `turn` is this node's number for one attempt. `attempt.elapsedMs` is 0 for a first attempt, positive for a retry, and absent if the client does not say.
+// A `turn` is this node's number for one attempt. `attempt.elapsedMs` is 0 for a first attempt,
+// positive for a retry, and absent if the client does not say.
 import {
   type Actor,
   type Attempt,
@@ -72,13 +80,19 @@ export interface RepeatsInit {
   readonly wall: () => Millis
   /** Whether this node has written as that actor since it started. */
   readonly isOwnActor: (actor: Actor) => boolean
-  /** Carries the request out. `ended` has to follow. @param after the turn of its predecessor, if that is in flight */
+  /**
+   * Carries the request out. `ended` has to follow.
+   * @param after the turn of its predecessor, if that is in flight
+   */
   readonly run: (turn: number, request: ClientRequest, caller: Caller, after?: number) => void
   /** Reads the object for a request whose refusal is remembered. `read` and `ended` follow. */
   readonly recheck: (turn: number, request: ClientRequest, caller: Caller) => void
   /** Answers the request without carrying it out. */
   readonly answer: (turn: number, response: ClientResponse) => void
-  /** The request waits for an earlier attempt. Its origin must not ask another coordinator meanwhile. */
+  /**
+   * The request waits for an earlier attempt. Its origin must not ask another coordinator
+   * meanwhile.
+   */
   readonly hold: (turn: number) => void
 }
 
@@ -94,15 +108,24 @@ interface OpenRequest {
   readonly firstSentAt: Millis | undefined
   /** Later attempts that wait for this one. */
   readonly waiting: OpenRequest[]
-  /** The remembered refusal of an earlier attempt. The turn only reads, to see whether that still holds. */
+  /**
+   * The remembered refusal of an earlier attempt. The turn only reads, to see whether that still
+   * holds.
+   */
   refusal?: Failure
   /** Another request has named it as its predecessor. */
   isFollowed?: true
   /** The first side effect that it has begun. */
   effect?: 'write' | 'call'
-  /** Set for a get in doubt, which may run as long as it only reads. It becomes `acts` if its handler tries to write or to call, and is stopped. */
+  /**
+   * Set for a get in doubt, which may run as long as it only reads. It becomes `acts` if its
+   * handler tries to write or to call, and is stopped.
+   */
   doubt?: 'reads' | 'acts'
-  /** For a write: whether it has read a recent write of another node, which may be this very request's. */
+  /**
+   * For a write: whether it has read a recent write of another node, which may be this very
+   * request's.
+   */
   sawOtherWriter?: boolean
   /** What it has read, and whether that has its own receipt. */
   record?: ObjectRecord
@@ -138,12 +161,16 @@ export class Repeats {
     })
   }
 
-  /** Requests that were first sent before this time may have taken effect without this node knowing. */
+  /**
+   * Requests that were first sent before this time may have taken effect without this node knowing.
+   */
   missedUntil(time: Millis): void {
     this.#completeSince = Math.max(this.#completeSince, time)
   }
 
-  /** The process resumes after a pause. The retries that have waited for it are older than they say. */
+  /**
+   * The process resumes after a pause. The retries that have waited for it are older than they say.
+   */
   resumed(now: Millis): void {
     this.missedUntil(now + BACKLOG_MS)
   }
@@ -194,7 +221,10 @@ export class Repeats {
     this.#init.recheck(turn, request, caller)
   }
 
-  /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
+  /**
+   * The turn has read its object. Returns the failure to end it with, if it is a write that may
+   * have been made already.
+   */
   read(turn: number, object: Read, now: Millis): Failure | undefined {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return undefined
@@ -213,8 +243,8 @@ export class Repeats {
     return undefined
   }
 
-  // Whether the record has this request's receipt. This node remembers the retries that it has run itself, so if no other node has written lately, a match is
-  // a coincidence.
+  // Whether the record has this request's receipt. This node remembers the retries that it has run
+  // itself, so if no other node has written lately, a match is a coincidence.
   #wasOvertaken({ caller, attempt }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
     const fingerprints = fingerprintsIn(record, this.#init.wall())
     if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now))
@@ -234,7 +264,10 @@ export class Repeats {
     )
   }
 
-  /** Whether a node that has not cleared the retry may have written the object since its first attempt. */
+  /**
+   * Whether a node that has not cleared the retry may have written the object since its first
+   * attempt.
+   */
   #mayBeWrittenElsewhere(
     { firstSentAt, caller }: OpenRequest,
     record: ObjectRecord,
@@ -244,7 +277,10 @@ export class Repeats {
     return firstSentAt !== undefined && this.#hasOtherWriter(record, firstSentAt, now, cleared)
   }
 
-  /** Whether another node may have written the object after `time`. @param except names of last writes, whose nodes do not count */
+  /**
+   * Whether another node may have written the object after `time`.
+   * @param except names of last writes, whose nodes do not count
+   */
   #hasOtherWriter(
     record: ObjectRecord,
     time: Millis,
@@ -260,7 +296,10 @@ export class Repeats {
     )
   }
 
-  /** The name of this node's last write in what the turn has read, or '' if there is none. Undefined if this node cannot clear the turn's retry. */
+  /**
+   * The name of this node's last write in what the turn has read, or '' if there is none. Undefined
+   * if this node cannot clear the turn's retry.
+   */
   clearance(turn: number): string | undefined {
     const { firstSentAt, record, hasReceipt } = this.#byTurn.get(turn) ?? {}
     if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt)
@@ -317,7 +356,10 @@ function nameOfLastWrite({ context }: ObjectRecord, actor: Actor): string {
   return sha256(`${actor} ${context[actor]}`).slice(0, 16)
 }
 
-/** The caller of a request that has waited for `ms` at its origin. A retry has become that much older; a first attempt stays one. */
+/**
+ * The caller of a request that has waited for `ms` at its origin. A retry has become that much
+ * older; a first attempt stays one.
+ */
 export function aged(caller: Caller, ms: Millis): Caller {
   const { attempt } = caller
   if (!attempt?.elapsedMs) return caller
@@ -326,8 +368,9 @@ export function aged(caller: Caller, ms: Millis): Caller {
 }
 
 /**
- * Marks a failure as "outcome unknown" if an earlier attempt may still write. That attempt may reach a coordinator that has room, or, if it needs no
- * permission, one that finds other versions. Any other lasting refusal holds for all attempts.
+ * Marks a failure as "outcome unknown" if an earlier attempt may still write. That attempt may
+ * reach a coordinator that has room, or, if it needs no permission, one that finds other versions.
+ * Any other lasting refusal holds for all attempts.
  */
 function withDoubt(
   { request, caller, firstSentAt }: OpenRequest,
@@ -340,34 +383,41 @@ function withDoubt(
   return isOpen ? { ok: false, failure: withUnknownOutcome(failure) } : response
 }
 
-/** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
+/**
+ * Whether later attempts get this response. Otherwise nothing has happened, and they are carried
+ * out.
+ */
 function isFinal(
   { request, attempt, effect, doubt, firstSentAt, isFollowed, sawOtherWriter }: OpenRequest,
   response: ClientResponse
 ): boolean {
   if (effect === 'call') return true
   const code = response.ok ? '' : response.failure.code
-  // A write that the disk or a quota has refused may be tried again, unless copies may have reached other nodes.
+  // A write that the disk or a quota has refused may be tried again, unless copies may have reached
+  // other nodes.
   if (NOTHING_STORED.has(code))
     return !response.ok && response.failure.details?.outcome !== undefined
   if (effect === 'write') return true
   if (isGetOrCall(request)) {
-    // It has only read. A method's answer is still kept if this may be a retry, or if a later call names it as its predecessor (see the top).
+    // It has only read. A method's answer is still kept if this may be a retry, or if a later call
+    // names it as its predecessor (see the top).
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
     return (
       hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
     )
   }
   if (response.ok) return true
-  // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
+  // The origin may have moved on, and the next coordinator may have made the write. A retry has to
+  // consider that.
   if (firstSentAt === undefined && sawOtherWriter) return false
   // A failure due to a limit is not final, because another coordinator may have higher limits.
   return Object.hasOwn(FAILURES, code) && !isTemporary(code) && !isLimit(response.failure)
 }
 
 /**
- * Whether a write may be made although an earlier attempt is in doubt: no handler runs, and the object is still as the client saw it. If
- * that attempt turns up later, the two versions are equal, and readers see them as one.
+ * Whether a write may be made although an earlier attempt is in doubt: no handler runs, and the
+ * object is still as the client saw it. If that attempt turns up later, the two versions are equal,
+ * and readers see them as one.
  */
 function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
   if (request.op !== 'put' && request.op !== 'delete') return true

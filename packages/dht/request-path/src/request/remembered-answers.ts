@@ -1,8 +1,8 @@
-// The answers that a node keeps so that a retried request gets the same answer and does not run again (receipts.ts). Their memory is
-// bounded.
+// The answers that a node keeps so that a retried request gets the same answer and does not run
+// again (receipts.ts). Their memory is bounded.
 //
-// When the memory is full, the sources (client addresses) that use most of it lose their oldest answers. So a client that floods the node
-// evicts its own answers, and not those of others.
+// When the memory is full, the sources (client addresses) that use most of it lose their oldest
+// answers. So a client that floods the node evicts its own answers, and not those of others.
 import {
   type ClientResponse,
   decodeMessage,
@@ -33,7 +33,10 @@ export interface Answer {
 interface Entry {
   readonly names: readonly string[]
   readonly digest: string
-  /** The response as a message, in Latin-1. A decoded one takes several times the memory, and may hold on to larger buffers. */
+  /**
+   * The response as a message, in Latin-1. A decoded one takes several times the memory, and may
+   * hold on to larger buffers.
+   */
   readonly encoded: string
   readonly at: Millis
   readonly bytes: number
@@ -73,7 +76,11 @@ export class RememberedAnswers {
     return { digest: entry.digest, response }
   }
 
-  /** @param from who is charged for the memory @param names by which a retry finds the answer: its id, and for a signed write also the id in its proof */
+  /**
+   * @param from who is charged for the memory
+   * @param names by which a retry finds the answer: its id, and for a signed write also the id in
+   *   its proof
+   */
   add(from: string, names: readonly string[], { digest, response }: Answer, now: Millis): void {
     const encoded = Buffer.from(encodeMessage({ type: 'response', id: 0, response })).toString(
       'latin1'

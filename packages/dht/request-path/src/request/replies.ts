@@ -1,16 +1,18 @@
-// Long polling: this node's clients that wait for a later reply from an object. A get may carry a capability, which is the right to answer
-// this client once. The object may keep it. If the get's handler returns nothing, the client waits until the object replies in a later
-// event, at any of its replicas.
+// Long polling: this node's clients that wait for a later reply from an object. A get may carry a
+// capability, which is the right to answer this client once. The object may keep it. If the get's
+// handler returns nothing, the client waits until the object replies in a later event, at any of
+// its replicas.
 //
 //   asked ──► the response has a value ──► answered at once
 //     └─────► the response is empty ───► waiting ──► the first reply ──► answered
 //                                           └──► its time is over ──► NO_REPLY
 //
-// A reply may arrive before the response, because both are sent when the event's write is durable. Then it is kept until the response
-// comes.
+// A reply may arrive before the response, because both are sent when the event's write is durable.
+// Then it is kept until the response comes.
 //
-// Replicas may use a capability several times, or forge one. This node's own table decides: each capability is accepted once, for the
-// object that it was made for, from a node that is responsible for that object.
+// Replicas may use a capability several times, or forge one. This node's own table decides: each
+// capability is accepted once, for the object that it was made for, from a node that is responsible
+// for that object.
 import {
   awaitsLateReply,
   type Cancel,
@@ -84,7 +86,10 @@ export class Replies {
     this.#quota = new Quota(init.options.waitingClients)
   }
 
-  /** A client sends a get, and may wait for a later reply. Returns the failure to answer with if too many wait. */
+  /**
+   * A client sends a get, and may wait for a later reply. Returns the failure to answer with if too
+   * many wait.
+   */
   expect(
     client: number,
     { key }: ClientRequest,
@@ -106,7 +111,10 @@ export class Replies {
     return undefined
   }
 
-  /** The response to a request. Returns what to answer the client; undefined if it waits for a later reply. */
+  /**
+   * The response to a request. Returns what to answer the client; undefined if it waits for a later
+   * reply.
+   */
   responded(client: number, response: ClientResponse): ClientResponse | undefined {
     const waiter = this.#byClient.get(client)
     if (waiter === undefined) return response
@@ -117,7 +125,10 @@ export class Replies {
     return undefined
   }
 
-  /** An event at this node replies to earlier callers. Each reply goes to the node whose client it is for. */
+  /**
+   * An event at this node replies to earlier callers. Each reply goes to the node whose client it
+   * is for.
+   */
   send({ key, replies }: ObjectsEffect & { type: 'reply' }, now: Millis): void {
     const { self, send } = this.#init
     for (const { capability, data } of replies) {
@@ -135,7 +146,8 @@ export class Replies {
     { key, capability, data }: Message & { type: 'reply' },
     now: Millis
   ): void {
-    // The leader of an ordered object need not be among the key's nodes. Only the object has been given the capability.
+    // The leader of an ordered object need not be among the key's nodes. Only the object has been
+    // given the capability.
     if (!this.#byCapability.has(capability) || isOrdered(key))
       return this.#accept(key, capability, data)
     this.#init.replication.nodesOf(key, now, (list) => {

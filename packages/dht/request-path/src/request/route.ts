@@ -1,5 +1,5 @@
-// The state of a request at its origin, the node that the client asked. origin.ts advances it, and failover.ts records the failures of its
-// coordinators.
+// The state of a request at its origin, the node that the client asked. origin.ts advances it, and
+// failover.ts records the failures of its coordinators.
 import type { Caller, Cancel, Failure, Millis, NodeId } from '@halley/model'
 import type { Check, PreferenceList } from '@halley/replication'
 import { mayWriteUnasked } from './permission.ts'
@@ -24,7 +24,9 @@ export interface Route extends Progress {
   state: RouteState
   /** The only node whose answer counts now. */
   asked: NodeId | undefined
-  /** Present while the coordinator may reply from its own copy, which other homes have to confirm. */
+  /**
+   * Present while the coordinator may reply from its own copy, which other homes have to confirm.
+   */
   check: Check | undefined
   list: PreferenceList
   /** Whether the key was looked up a second time, because the list seemed outdated. */
@@ -39,20 +41,34 @@ export interface Route extends Progress {
   refusal: Failure | undefined
   /** The coordinators that have refused it. */
   refusers: readonly NodeId[]
-  /** How many of them have declined: they failed for a reason of their own, and did nothing (declining.ts). */
+  /**
+   * How many of them have declined: they failed for a reason of their own, and did nothing
+   * (declining.ts).
+   */
   declines: number
   /** The kind of that reason, which the next coordinator is told. */
   mark: string | undefined
-  /** Those that have declined this retry, and have run none of its earlier attempts. Later coordinators need not doubt because of them (receipts.ts). */
+  /**
+   * Those that have declined this retry, and have run none of its earlier attempts. Later
+   * coordinators need not doubt because of them (receipts.ts).
+   */
   cleared: NonNullable<Caller['cleared']>
-  /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
+  /**
+   * A node that was asked earlier fell silent, or its disk failed after it may have sent copies.
+   */
   mayHaveRun: boolean
   /** A node that declined has said that the request may take effect all the same. */
   isOutcomeUnknown: boolean
-  /** How often permission was granted, and not given back. It is counted apart from `state`, for assertions. */
+  /**
+   * How often permission was granted, and not given back. It is counted apart from `state`, for
+   * assertions.
+   */
   grants: number
   readonly cancelTimeout: Cancel
-  /** Cancels the one other deadline: that of the next ping, or of the wait for a handshake or for the join. */
+  /**
+   * Cancels the one other deadline: that of the next ping, or of the wait for a handshake or for
+   * the join.
+   */
   cancelWait: Cancel
 }
 
@@ -98,7 +114,10 @@ export function newRoute({
   }
 }
 
-/** Gives the route a new preference list. What the nodes of the outdated one have said does not count against these. */
+/**
+ * Gives the route a new preference list. What the nodes of the outdated one have said does not
+ * count against these.
+ */
 export function replaceList(route: Route, list: PreferenceList): void {
   route.list = list
   route.tried.clear()

@@ -1,21 +1,24 @@
-// Locks a data folder, so that only one process uses it. Two nodes on one database would give different writes the same version id, and
-// writes would be lost unnoticed.
+// Locks a data folder, so that only one process uses it. Two nodes on one database would give
+// different writes the same version id, and writes would be lost unnoticed.
 //
-// The lock (the claim) has to end with the process, even after `kill -9`. So the kernel holds it, through a file lock. LMDB already has
-// what is needed: beside each database it keeps a table of the processes that read it, and each of them holds a lock on one byte of that
-// table. LMDB's `readerCheck` removes the processes whose lock is gone. We keep an empty database, `in-use.mdb`, just for its table:
+// The lock (the claim) has to end with the process, even after `kill -9`. So the kernel holds it,
+// through a file lock. LMDB already has what is needed: beside each database it keeps a table of
+// the processes that read it, and each of them holds a lock on one byte of that table. LMDB's
+// `readerCheck` removes the processes whose lock is gone. We keep an empty database, `in-use.mdb`,
+// just for its table:
 //
 //   1. Enter the table.
 //   2. Check who else is in it. If there is another process, refuse the folder.
 //
-// Of two processes that start at the same time, at least one sees the other, because both enter first. Both may refuse, but they never both
-// stay. Processes in two containers may have the same id. They would lock the same byte, so the second one cannot enter. Within one process
-// there is only one entry, so a map remembers the folders of this process.
+// Of two processes that start at the same time, at least one sees the other, because both enter
+// first. Both may refuse, but they never both stay. Processes in two containers may have the same
+// id. They would lock the same byte, so the second one cannot enter. Within one process there is
+// only one entry, so a map remembers the folders of this process.
 //
 // `in-use.json` tells people which process on which host has the folder. It decides nothing.
 //
-// Alternatives that do not work: a file with the process id is wrong after `kill -9` and in containers. An abstract socket exists only on
-// Linux, and is not seen in other network namespaces.
+// Alternatives that do not work: a file with the process id is wrong after `kill -9` and in
+// containers. An abstract socket exists only on Linux, and is not seen in other network namespaces.
 
 import { readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { constants, hostname } from 'node:os'
@@ -39,16 +42,21 @@ interface HeldLock {
   entry?: object
 }
 
-/** The folders that this process uses. This also keeps the tables and entries from garbage collection, which would end the claims. */
+/**
+ * The folders that this process uses. This also keeps the tables and entries from garbage
+ * collection, which would end the claims.
+ */
 const claims = new Map<string, HeldLock>()
 
 /**
- * Claims the folder, at most until the end of this process. Rejects with FOLDER_IN_USE or DISK_FULL.
+ * Claims the folder, at most until the end of this process. Rejects with FOLDER_IN_USE or
+ * DISK_FULL.
  * @returns a function that releases the folder, and may be called again
  */
 export async function claimFolder(folder: string): Promise<() => Promise<void>> {
   const lmdb = await loadLmdb()
-  // The table is a mapped file, and on a full disk its first use would kill the process with a bus error.
+  // The table is a mapped file, and on a full disk its first use would kill the process with a bus
+  // error.
   const isNew = !statSync(join(folder, FILE), { throwIfNoEntry: false })?.size
   if (isNew) await checkFreeSpace(join(folder, `in-use.${process.pid}`), PAGES)
   const { dev, ino } = statSync(folder, { bigint: true })
@@ -96,7 +104,10 @@ function cannotOpen(path: string, error: unknown): StorageError {
   return new StorageError('OPEN_FAILED', message, {}, error)
 }
 
-/** LMDB's transactions, which lmdb-js exports without a type. Its own `useReadTransaction` would try for ten seconds to get a lock. */
+/**
+ * LMDB's transactions, which lmdb-js exports without a type. Its own `useReadTransaction` would try
+ * for ten seconds to get a lock.
+ */
 interface WithAddon {
   readonly nativeAddon: { readonly Txn: new (env: unknown, flags: number) => object }
 }
@@ -121,7 +132,8 @@ function enter(lmdb: Lmdb, folder: string, table: RootDatabase): object {
 /** The id of another process in the table, if there is one. */
 function findOther(table: RootDatabase): number | undefined {
   table.readerCheck()
-  // One line for each reader: process id, thread, transaction. lmdb-js declares the wrong type for it.
+  // One line for each reader: process id, thread, transaction. lmdb-js declares the wrong type for
+  // it.
   const lines = String((table as unknown as { readerList(): string }).readerList()).split('\n')
   const pids = lines.map((line) => Number.parseInt(line, 10)).filter((pid) => Number.isInteger(pid))
   const others = pids.filter((pid) => pid !== process.pid)
@@ -137,7 +149,10 @@ interface Holder {
   readonly place: string
 }
 
-/** Empty on macOS and Windows: there the locks work only within one machine, and a Mac may change its name with the network. */
+/**
+ * Empty on macOS and Windows: there the locks work only within one machine, and a Mac may change
+ * its name with the network.
+ */
 function placeHere(): string {
   return process.platform === 'linux' ? `${hostname()} ${readlinkSync('/proc/self/ns/pid')}` : ''
 }

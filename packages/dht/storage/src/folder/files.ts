@@ -1,4 +1,5 @@
-// The data folder and its files: creating the folder, and renaming and removing files so that this survives a power cut.
+// The data folder and its files: creating the folder, and renaming and removing files so that this
+// survives a power cut.
 import {
   accessSync,
   chmodSync,
@@ -17,7 +18,10 @@ import { retry } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
 import { StorageError } from '../errors.ts'
 
-/** Only the user who runs the node may read its objects. A folder that exists keeps its mode, so the files are private, too. */
+/**
+ * Only the user who runs the node may read its objects. A folder that exists keeps its mode, so the
+ * files are private, too.
+ */
 const PRIVATE_FOLDER = 0o700
 export const PRIVATE_FILE = 0o600
 
@@ -71,8 +75,8 @@ export async function renameFile(
 }
 
 /**
- * Creates a private file with a function that takes no file mode. The function writes in a private folder, so nobody can open the file
- * meanwhile.
+ * Creates a private file with a function that takes no file mode. The function writes in a private
+ * folder, so nobody can open the file meanwhile.
  */
 export async function createPrivately(
   file: string,
@@ -83,7 +87,8 @@ export async function createPrivately(
   mkdirSync(dirname(hidden), PRIVATE_FOLDER)
   try {
     await create(hidden)
-    // File systems without modes, such as exFAT, may refuse this. Their folders are not private either.
+    // File systems without modes, such as exFAT, may refuse this. Their folders are not private
+    // either.
     if ((statSync(dirname(hidden)).mode & 0o777) === PRIVATE_FOLDER) chmodSync(hidden, PRIVATE_FILE)
     await whileBlocked(() => renameSync(hidden, file))
   } finally {
@@ -105,7 +110,10 @@ export function removeFile(file: string): Promise<void> {
   return whileBlocked(() => rmSync(file, { force: true }))
 }
 
-/** The errors of Windows if another program, such as a virus scanner or a backup, has the file open. That is usually over in a moment. */
+/**
+ * The errors of Windows if another program, such as a virus scanner or a backup, has the file open.
+ * That is usually over in a moment.
+ */
 const BLOCKED = new Set(['EPERM', 'EACCES', 'EBUSY'])
 
 /** The pauses add up to five seconds. */

@@ -1,8 +1,10 @@
-// Detects whether a database file is the original or a copy, such as a restored backup, which may be out of date. The database holds a
-// stamp of the file that it lives in: its creation time or inode number, which the file system gives each new file, and which `cp`, `rsync`
-// and `tar` cannot carry over. Renaming the file or its folder keeps the stamp.
+// Detects whether a database file is the original or a copy, such as a restored backup, which may
+// be out of date. The database holds a stamp of the file that it lives in: its creation time or
+// inode number, which the file system gives each new file, and which `cp`, `rsync` and `tar` cannot
+// carry over. Renaming the file or its folder keeps the stamp.
 //
-// An old file that is written over this one in place has a matching stamp. witness.ts recognises that.
+// An old file that is written over this one in place has a matching stamp. witness.ts recognises
+// that.
 import { statSync } from 'node:fs'
 import type { LmdbEngine } from '../lmdb/engine.ts'
 
@@ -10,7 +12,10 @@ const NOTE = 'file'
 /** A stamp that matches no file. */
 const BACKUP = 'none'
 
-/** Whether the database was last used in another file. One without a stamp, from an older version, counts as the original. */
+/**
+ * Whether the database was last used in another file. One without a stamp, from an older version,
+ * counts as the original.
+ */
 export function isCopied(engine: LmdbEngine, file: string): boolean {
   const stamp = engine.notes.get(NOTE)
   return stamp !== undefined && !stampsOf(file).includes(stamp)
@@ -19,8 +24,9 @@ export function isCopied(engine: LmdbEngine, file: string): boolean {
 /** Makes this file the original. */
 export async function stampFile(engine: LmdbEngine, file: string): Promise<void> {
   const [born, inode] = stampsOf(file)
-  // Linux reuses inode numbers, and some of its file systems renumber them at each mount, so the time of birth is better there. Without
-  // one, Node reports 0 or the time of the last change. Elsewhere a copy may inherit the time.
+  // Linux reuses inode numbers, and some of its file systems renumber them at each mount, so the
+  // time of birth is better there. Without one, Node reports 0 or the time of the last change.
+  // Elsewhere a copy may inherit the time.
   const { birthtimeNs, ctimeNs } = statSync(file, { bigint: true })
   const hasBirth = process.platform === 'linux' && birthtimeNs !== 0n && birthtimeNs !== ctimeNs
   const stamp = hasBirth ? born : inode

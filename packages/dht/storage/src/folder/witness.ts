@@ -1,14 +1,16 @@
-// Detects a database whose files were overwritten in place with an older copy, as by `cp -a copy/. data/`. Such files keep their stamp
-// (stamp.ts), and their times cannot be told from those after a `chown`. But copying a file over another does not change the names in the
-// folder.
+// Detects a database whose files were overwritten in place with an older copy, as by
+// `cp -a copy/. data/`. Such files keep their stamp (stamp.ts), and their times cannot be told from
+// those after a `chown`. But copying a file over another does not change the names in the folder.
 //
-// So the folder has an empty file, the witness, whose name counts the writes. The database stores the same count, and the witness is renamed
-// after that is durable. A crash can leave the witness behind the database, but only an older database can be behind its witness.
+// So the folder has an empty file, the witness, whose name counts the writes. The database stores
+// the same count, and the witness is renamed after that is durable. A crash can leave the witness
+// behind the database, but only an older database can be behind its witness.
 //
 //   halley.witness-17-1766781473     the count, and when the file was created
 //
-// A tool that removes unknown files, such as `rsync --delete --inplace`, brings back the old witness. It has to create that file, so
-// the creation time in the name no longer matches the file's. A time of 0 means that the system records none.
+// A tool that removes unknown files, such as `rsync --delete --inplace`, brings back the old
+// witness. It has to create that file, so the creation time in the name no longer matches the
+// file's. A time of 0 means that the system records none.
 import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -20,7 +22,10 @@ import { PRIVATE_FILE, removeFile } from './files.ts'
 const KEY = 'witness'
 const NAME = /^halley\.witness-(\d+)-(\d+)$/
 
-/** Writes within this time share one count. A backup and the crash that leads to its restore are never closer together than this. */
+/**
+ * Writes within this time share one count. A backup and the crash that leads to its restore are
+ * never closer together than this.
+ */
 const INTERVAL_MS = 10
 
 /** Room in a batch for the count. */
@@ -29,15 +34,20 @@ const COUNT_BYTES = 32
 export interface WitnessOptions {
   readonly folder: string
   /**
-   * Called before the storage is returned. If the process ends before this resolves, the next start calls it again.
-   * @param isOlder the database lacks writes that were made in this folder. Otherwise it is a copy that may be current.
+   * Called before the storage is returned. If the process ends before this resolves, the next start
+   * calls it again.
+   * @param isOlder the database lacks writes that were made in this folder. Otherwise it is a copy
+   *   that may be current.
    */
   readonly whenCopied: (isOlder: boolean) => Promise<void>
   /** Called when the witness can no longer be written. The storage keeps working. */
   readonly onFailure: (error: Error) => void
 }
 
-/** Checks the database against the witness of its folder. Returns the storage that keeps the witness up to date. */
+/**
+ * Checks the database against the witness of its folder. Returns the storage that keeps the witness
+ * up to date.
+ */
 export async function witnessed(storage: Storage, options: WitnessOptions): Promise<Storage> {
   const { folder, whenCopied, onFailure } = options
   const found = readdirSync(folder).flatMap((name) => {
@@ -86,7 +96,10 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   }
 }
 
-/** Whether the count can be added to a batch. It is not added to a batch of only removals, which a full disk would then refuse. */
+/**
+ * Whether the count can be added to a batch. It is not added to a batch of only removals, which a
+ * full disk would then refuse.
+ */
 function hasRoomForCount(changes: readonly Change[]): boolean {
   return (
     changes.some(({ value }) => value !== null) &&
@@ -112,8 +125,8 @@ function create(folder: string): { path: string; count: number; born: string } {
 }
 
 /**
- * The file's creation time, or '0' where that is unreliable (stamp.ts). A new file's two times are equal anyway, so the folder's times show whether
- * the system records creation times.
+ * The file's creation time, or '0' where that is unreliable (stamp.ts). A new file's two times are
+ * equal anyway, so the folder's times show whether the system records creation times.
  */
 function birthOf(file: string, folder: string): string {
   const { birthtimeNs, ctimeNs } = statSync(folder, { bigint: true })

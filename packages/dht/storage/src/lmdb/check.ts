@@ -1,12 +1,13 @@
-// Checks an LMDB file before LMDB opens it. LMDB trusts its file: a page that lies beyond the end of the file, or consists of zeros,
-// crashes the process, and a flipped bit can hide keys without any error. Values have checksums of their own; this file checks the pages
-// that hold them.
+// Checks an LMDB file before LMDB opens it. LMDB trusts its file: a page that lies beyond the end
+// of the file, or consists of zeros, crashes the process, and a flipped bit can hide keys without
+// any error. Values have checksums of their own; this file checks the pages that hold them.
 //
 // All numbers are little endian. The layouts, as offset and length in bytes:
 //
 //   page         0,8 its number   8,8 the transaction that wrote it   18,2 flags   24 contents
 //   meta page    18 flags (8 = meta)   24 magic   28 version   48 page size and head of the tree of free pages   96 head of the main tree
-//                144 last page   152 transaction. There are two, at the beginning; the one with the greater transaction is current.
+//                144 last page   152 transaction. There are two, at the beginning; the one with the
+//                                greater transaction is current.
 //   tree page    20,2 end of the list of nodes   22,2 begin of the nodes   24 the list, as offsets. All are counted from 24.
 //   node         0,4 size of the data, or number of a child page with 4,2 as upper bits   4,2 flags   6,2 size of the key   8 key, then data
 //   data         flag 1: in overflow pages: 0,8 number of the first   16,8 how many   ·   flag 2: the head of another tree
@@ -17,15 +18,19 @@ import { setImmediate } from 'node:timers/promises'
 import { REMEDY, StorageError } from '../errors.ts'
 import { fileError } from '../folder/files.ts'
 
-/** All pages of a file up to this size are checked at every start, which takes about a millisecond for a megabyte. */
+/**
+ * All pages of a file up to this size are checked at every start, which takes about a millisecond
+ * for a megabyte.
+ */
 export const WALK_BYTES = 256 * 1024 * 1024
 
 /** Pages that are checked without a pause, which takes about a millisecond. */
 const PAGES_AT_ONCE = 256
 
 /**
- * Rejects with NOT_A_DATABASE, NEWER_FORMAT, TRUNCATED, DAMAGED or NO_PERMISSION unless LMDB can open the file safely. The event loop runs
- * meanwhile. If the database is in use, a snapshot has to keep its pages from being reused.
+ * Rejects with NOT_A_DATABASE, NEWER_FORMAT, TRUNCATED, DAMAGED or NO_PERMISSION unless LMDB can
+ * open the file safely. The event loop runs meanwhile. If the database is in use, a snapshot has to
+ * keep its pages from being reused.
  * @param walk whether to check all pages of a large file, too
  */
 export async function checkDatabaseFile(file: string, walk: boolean): Promise<void> {
@@ -40,7 +45,8 @@ function* checkPages(file: string, walk: boolean): Generator<void> {
     const { pageSize, lastPage, transaction, trees } = readNewestMeta(file, descriptor)
     const { size } = fstatSync(descriptor)
     const pages = Math.floor(size / pageSize)
-    // A file that is too short may still be complete: LMDB does not always write free pages at the end. Checking all pages decides.
+    // A file that is too short may still be complete: LMDB does not always write free pages at the
+    // end. Checking all pages decides.
     if (!walk && size > WALK_BYTES && pages > lastPage) return
     const waiting = [...trees]
     for (let tree = waiting.pop(); tree !== undefined; tree = waiting.pop())
@@ -127,7 +133,10 @@ interface Tree {
   readonly leafPages: bigint
   readonly overflowPages: bigint
   readonly entries: bigint
-  /** Whether the tree's keys are in the order of their bytes. The keys of the tree of free pages are numbers, and in another order. */
+  /**
+   * Whether the tree's keys are in the order of their bytes. The keys of the tree of free pages are
+   * numbers, and in another order.
+   */
   readonly ordered: boolean
 }
 
@@ -157,7 +166,10 @@ class BadPage extends Error {
   }
 }
 
-/** Checks one tree, and adds the heads of the trees in its leaves to `waiting`. Throws BadPage at the first page that is wrong. */
+/**
+ * Checks one tree, and adds the heads of the trees in its leaves to `waiting`. Throws BadPage at
+ * the first page that is wrong.
+ */
 function* walkTree(file: PagedFile, tree: Tree, waiting: Tree[]): Generator<void> {
   const open = tree.root === NO_PAGE ? [] : [tree.root]
   let [branches, leaves, overflow, entries] = [0n, 0n, 0n, 0n]
@@ -189,7 +201,9 @@ function* walkTree(file: PagedFile, tree: Tree, waiting: Tree[]): Generator<void
     throw new BadPage('DAMAGED', tree.root, 'is the root of a tree with parts missing')
 }
 
-/** Reads `length` bytes of a page, and checks that the page is in the file and has the right number. */
+/**
+ * Reads `length` bytes of a page, and checks that the page is in the file and has the right number.
+ */
 function readPage(
   { descriptor, pageSize, pages, transaction }: PagedFile,
   number: bigint,
@@ -205,7 +219,10 @@ function readPage(
   return page
 }
 
-/** The offsets of the nodes in a page. Checks that each node is within the page, and that the keys are in order. */
+/**
+ * The offsets of the nodes in a page. Checks that each node is within the page, and that the keys
+ * are in order.
+ */
 function readNodes(page: Buffer, number: bigint, ordered: boolean, flags: number): number[] {
   const end = PAGE_HEADER + page.readUInt16LE(20)
   const begin = PAGE_HEADER + page.readUInt16LE(22)

@@ -1,4 +1,5 @@
-// Loads LMDB, a native library, for the first data folder. A node without a folder runs without it, as does a bundled program that leaves it out.
+// Loads LMDB, a native library, for the first data folder. A node without a folder runs without it,
+// as does a bundled program that leaves it out.
 import type * as lmdb from 'lmdb'
 import { messageOf, StorageError } from '../errors.ts'
 

@@ -1,20 +1,22 @@
-// Reserves disk space before each commit, so that LMDB never finds the disk full. A failed LMDB commit stops all writing for some seconds,
-// even of what would still fit.
+// Reserves disk space before each commit, so that LMDB never finds the disk full. A failed LMDB
+// commit stops all writing for some seconds, even of what would still fit.
 //
-// The database file is therefore always longer than the database in it. Zeros are written after the last page. If the disk is full, or a
-// quota or a limit on file sizes is reached, writing these zeros fails, which is harmless. LMDB then writes only where the file has space
-// already.
+// The database file is therefore always longer than the database in it. Zeros are written after the
+// last page. If the disk is full, or a quota or a limit on file sizes is reached, writing these
+// zeros fails, which is harmless. LMDB then writes only where the file has space already.
 //
 //   | pages of the database, some of them free | tail: zeros, space for commits | ← end of the file
 //                                              ^ lastPage + 1
 //
-// As long as the disk has space, the tail holds the most pages that a commit can take (`maxPages`), and a reserve. When the file cannot
-// grow, the free pages count as well, so that deleting makes room. LMDB may then find no run of free pages for a large value; that commit
-// is refused and leaves no trace. The reserve is for removals, for changes that are marked `usesReserve`, and in part for small commits
-// such as tombstones. So an operator can delete objects on a full disk.
+// As long as the disk has space, the tail holds the most pages that a commit can take (`maxPages`),
+// and a reserve. When the file cannot grow, the free pages count as well, so that deleting makes
+// room. LMDB may then find no run of free pages for a large value; that commit is refused and
+// leaves no trace. The reserve is for removals, for changes that are marked `usesReserve`, and in
+// part for small commits such as tombstones. So an operator can delete objects on a full disk.
 //
-// There are two cases in which LMDB may still find the disk full: file systems that never overwrite in place (btrfs, ZFS), and a file that
-// was copied with holes instead of zeros. Then nothing is written until `recover` succeeds.
+// There are two cases in which LMDB may still find the disk full: file systems that never overwrite
+// in place (btrfs, ZFS), and a file that was copied with holes instead of zeros. Then nothing is
+// written until `recover` succeeds.
 import { fstatSync, writeFileSync, writeSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { constants } from 'node:os'
@@ -49,14 +51,18 @@ export function emptyWriteSize(pageBytes: number): WriteSize {
 }
 
 /**
- * Pages that a commit may take besides those of the changed trees: for the list of free pages, and for the tree that holds the other trees.
+ * Pages that a commit may take besides those of the changed trees: for the list of free pages, and
+ * for the tree that holds the other trees.
  */
 const OVERHEAD_PAGES = 64
 
 /** The overhead in pages for each of many small commits that follow each other. */
 const BATCH_OVERHEAD_PAGES = 16
 
-/** The reserve is half the data, within these bounds. A Raft group needs room to apply an entry before it can drop it from its log. */
+/**
+ * The reserve is half the data, within these bounds. A Raft group needs room to apply an entry
+ * before it can drop it from its log.
+ */
 const SPARE_PAGES = 256
 const MAX_SPARE_PAGES = 4096
 
@@ -68,11 +74,17 @@ function grown(size: DatabaseSize, pages: number): DatabaseSize {
   return { ...size, lastPage: size.lastPage + pages, usedPages: size.usedPages + pages }
 }
 
-/** When the tail is extended, it gets more pages than are needed: an eighth of the file, within these bounds. */
+/**
+ * When the tail is extended, it gets more pages than are needed: an eighth of the file, within
+ * these bounds.
+ */
 const MIN_GROWTH_PAGES = 256
 const MAX_GROWTH_PAGES = 4096
 
-/** Values up to this part of a page are stored in the leaf with their key. Larger ones have overflow pages. */
+/**
+ * Values up to this part of a page are stored in the leaf with their key. Larger ones have overflow
+ * pages.
+ */
 const LEAF_PART = 2000 / 4096
 
 export class SpaceReserve {
@@ -81,7 +93,10 @@ export class SpaceReserve {
   readonly #pageBytes: number
   /** How many pages the file has. */
   #pages: number
-  /** The largest size that the database can have now, estimated from its last measured size and the commits since. */
+  /**
+   * The largest size that the database can have now, estimated from its last measured size and the
+   * commits since.
+   */
   #estimated: DatabaseSize | undefined
   /** The exact size, if nothing was committed since it was measured. */
   #measured: DatabaseSize | undefined
@@ -98,7 +113,8 @@ export class SpaceReserve {
 
   /**
    * Reserves space for a commit of these changes. Throws DISK_FULL if there is not enough.
-   * @param measure measures the database. That takes a while, so it is only called if the space may not suffice.
+   * @param measure measures the database. That takes a while, so it is only called if the space may
+   *   not suffice.
    * @returns if the commit depends on free pages: the error for the case that LMDB finds none
    */
   async provide(
@@ -126,7 +142,8 @@ export class SpaceReserve {
     // A small commit, which the free pages can hold, may use a part of the reserve.
     const isSmall = own <= Math.min(SPARE_PAGES / 2, extent.lastPage + 1 - extent.usedPages)
     const isUpkeep = changes.every(({ value, usesReserve }) => value === null || usesReserve)
-    // Upkeep (removals, and changes marked `usesReserve`) is always tried, because the estimate for many neighbouring keys is far too high.
+    // Upkeep (removals, and changes marked `usesReserve`) is always tried, because the estimate for
+    // many neighbouring keys is far too high.
     if (!isUpkeep && left < reserve - (isSmall ? SPARE_PAGES / 2 : 0)) throw refusal
     return this.#pages >= needed ? undefined : refusal
   }
@@ -147,11 +164,13 @@ export class SpaceReserve {
   }
 
   /**
-   * Reserves space for changes that will be written later, in several commits. Resolves to whether there is enough. The reserve is not
-   * used for that, because the caller can still refuse these changes.
+   * Reserves space for changes that will be written later, in several commits. Resolves to whether
+   * there is enough. The reserve is not used for that, because the caller can still refuse these
+   * changes.
    */
   async reserve(demand: WriteSize, measure: () => DatabaseSize): Promise<boolean> {
-    // Once the file cannot grow, `left` has to be exact, so no change may wait in the write-ahead log.
+    // Once the file cannot grow, `left` has to be exact, so no change may wait in the write-ahead
+    // log.
     if (this.#isCapped) return false
     this.#measured ??= measure()
     const size = this.#measured
@@ -159,7 +178,10 @@ export class SpaceReserve {
     return this.#pages >= needed || (await this.#extend(needed, size)) === undefined
   }
 
-  /** Writes to the last page of the tail. Rejects with the system's error if the disk fails, so that LMDB need not find that out. */
+  /**
+   * Writes to the last page of the tail. Rejects with the system's error if the disk fails, so that
+   * LMDB need not find that out.
+   */
   async tryDisk({ lastPage }: DatabaseSize): Promise<void> {
     this.forget()
     if (this.#pages <= lastPage + 1) return
@@ -175,8 +197,8 @@ export class SpaceReserve {
   }
 
   /**
-   * Truncates the tail, if the size of the database is known. On a full disk it is kept, because the
-   * space might be gone at the next start. The database must be closed already.
+   * Truncates the tail, if the size of the database is known. On a full disk it is kept, because
+   * the space might be gone at the next start. The database must be closed already.
    */
   async close(extent: DatabaseSize | undefined): Promise<void> {
     const end =
@@ -186,7 +208,8 @@ export class SpaceReserve {
   }
 
   /**
-   * Extends the file with zeros, to `needed` pages and some more. Returns the system's error if there is not enough space.
+   * Extends the file with zeros, to `needed` pages and some more. Returns the system's error if
+   * there is not enough space.
    * @throws StorageError WRITE_FAILED for other errors
    */
   async #extend(needed: number, { lastPage }: DatabaseSize): Promise<Error | undefined> {
@@ -214,7 +237,8 @@ export class SpaceReserve {
   /**
    * Writes page by page. Linux caches a file in pieces as large as the writes that made it, and a
    * later commit would dirty and account for a whole megabyte with each page. Only the first write
-   * goes to the thread pool: it finds a disk that hangs, and the others take a millisecond together.
+   * goes to the thread pool: it finds a disk that hangs, and the others take a millisecond
+   * together.
    */
   async #appendZeros(untilPage: number): Promise<void> {
     const zeros = new Uint8Array(this.#pageBytes)
@@ -224,12 +248,16 @@ export class SpaceReserve {
       if (++this.#pages >= untilPage) return
       written = writeSync(this.handle.fd, zeros, 0, zeros.length, end())
     }
-    // On a full disk a part may be written without an error. The next write fails and gives the reason.
+    // On a full disk a part may be written without an error. The next write fails and gives the
+    // reason.
     await this.handle.write(zeros, 0, zeros.length - written, end() + written)
   }
 }
 
-/** Rejects with DISK_FULL unless there is space for a new database. @param file a path where no file is */
+/**
+ * Rejects with DISK_FULL unless there is space for a new database.
+ * @param file a path where no file is
+ */
 export async function checkFreeSpace(
   file: string,
   pages = SPARE_PAGES + MIN_GROWTH_PAGES
@@ -245,20 +273,25 @@ export async function checkFreeSpace(
   }
 }
 
-/** The maximum number of pages that a commit can take: `own` for the changed trees, and `all` with LMDB's overhead. */
+/**
+ * The maximum number of pages that a commit can take: `own` for the changed trees, and `all` with
+ * LMDB's overhead.
+ */
 function maxPages(
   demand: WriteSize,
   { usedPages, depth }: DatabaseSize
 ): { own: number; all: number } {
-  // LMDB copies the pages from the root to each changed entry. In the worst case no two changes share a page. No page is copied twice.
+  // LMDB copies the pages from the root to each changed entry. In the worst case no two changes
+  // share a page. No page is copied twice.
   const copied = Math.min(demand.changes * (depth + 1), usedPages)
   const own = copied + newPages(demand)
   return { own, all: own + OVERHEAD_PAGES + Math.ceil(own / 128) }
 }
 
 /**
- * The most pages for changes that are written in several commits. They come in key order, in at most two runs (the generations of
- * log/pending.ts). So no page is copied more than twice, except where one commit ends and the next one begins.
+ * The most pages for changes that are written in several commits. They come in key order, in at
+ * most two runs (the generations of log/pending.ts). So no page is copied more than twice, except
+ * where one commit ends and the next one begins.
  */
 function maxPagesOfBatches(
   demand: WriteSize,
@@ -292,14 +325,18 @@ export function addWriteSize(
   return { pageBytes, changes: demand.changes + sign * changes.length, leafBytes, overflowPages }
 }
 
-/** The pages that a write adds. Leaf bytes count four times: when a full page is split, both new ones are half empty, or emptier if entries are large. */
+/**
+ * The pages that a write adds. Leaf bytes count four times: when a full page is split, both new
+ * ones are half empty, or emptier if entries are large.
+ */
 function newPages({ leafBytes, overflowPages, pageBytes }: WriteSize): number {
   return overflowPages + Math.ceil((4 * leafBytes) / pageBytes)
 }
 
 /**
- * Whether the system's error means that there is no space: the disk is full, the file is too large, or a quota is used up. Node has names
- * for the first two. A quota has only a number, which is the system's own with a minus sign.
+ * Whether the system's error means that there is no space: the disk is full, the file is too large,
+ * or a quota is used up. Node has names for the first two. A quota has only a number, which is the
+ * system's own with a minus sign.
  */
 export function isDiskFull(error: unknown): boolean {
   const { code, errno } = error as NodeJS.ErrnoException

@@ -1,12 +1,15 @@
-// Creates, opens and reads the file of the write-ahead log (log.ts): a header of one block, then two segments.
+// Creates, opens and reads the file of the write-ahead log (log.ts): a header of one block, then
+// two segments.
 //
-// The file is filled with zeros and synced before it is used, and its length never changes. So each append writes to blocks that exist. It
-// cannot fail on a full disk, and the file system does not have to update its journal.
+// The file is filled with zeros and synced before it is used, and its length never changes. So each
+// append writes to blocks that exist. It cannot fail on a full disk, and the file system does not
+// have to update its journal.
 //
 //   header (offset, bytes): 0,8 'HALLEYL1'   8,4 size of a segment   12,8 salt   20,4 CRC-32 of these bytes
 //
-// The salt is a random number that identifies this log and appears in each of its frames. The file is created under another name. It is
-// renamed when it is complete and the database knows its salt; see recovery.ts.
+// The salt is a random number that identifies this log and appears in each of its frames. The file
+// is created under another name. It is renamed when it is complete and the database knows its salt;
+// see recovery.ts.
 import { randomBytes } from 'node:crypto'
 import fs, { closeSync, constants, openSync, readSync, statSync } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
@@ -41,7 +44,8 @@ export async function createLogFile(file: string): Promise<Buffer> {
   const salt = randomBytes(SALT_BYTES)
   const handle = await open(file, 'w', PRIVATE_FILE)
   try {
-    // Linux caches a file in pieces as large as the writes that made it, and a later write dirties and accounts for a whole piece.
+    // Linux caches a file in pieces as large as the writes that made it, and a later write dirties
+    // and accounts for a whole piece.
     const [head, zeros] = [writeHead(salt), new Uint8Array(LOG_BLOCK_BYTES)]
     const writes = Array.from({ length: LOG_FILE_BYTES / LOG_BLOCK_BYTES }, (_, block) =>
       writeFully(handle, block === 0 ? head : zeros, block * LOG_BLOCK_BYTES)
@@ -61,11 +65,13 @@ export async function createLogFile(file: string): Promise<Buffer> {
 }
 
 /**
- * On Linux the file is opened with O_DSYNC, so that a write is durable when it returns. This is faster than a write and a sync, which are
- * two tasks for Node's thread pool. Other systems lack this flag, or leave the bytes in the drive's cache.
+ * On Linux the file is opened with O_DSYNC, so that a write is durable when it returns. This is
+ * faster than a write and a sync, which are two tasks for Node's thread pool. Other systems lack
+ * this flag, or leave the bytes in the drive's cache.
  *
- * Waking a thread of the pool, and being woken by it, takes more CPU time than a small write to a fast disk. So such a write blocks the
- * event loop instead. One slow write moves the next ones to the pool, until the disk has proved fast again.
+ * Waking a thread of the pool, and being woken by it, takes more CPU time than a small write to a
+ * fast disk. So such a write blocks the event loop instead. One slow write moves the next ones to
+ * the pool, until the disk has proved fast again.
  */
 export async function openLogFile(file: string): Promise<LogFile> {
   const isSynced = process.platform === 'linux'
@@ -85,7 +91,9 @@ export async function openLogFile(file: string): Promise<LogFile> {
   }
 }
 
-/** The salt of the log, or undefined if the head of the file is damaged. Throws the system's errors. */
+/**
+ * The salt of the log, or undefined if the head of the file is damaged. Throws the system's errors.
+ */
 export function readSalt(file: string): Buffer | undefined {
   const head = Buffer.alloc(HEAD_BYTES)
   const descriptor = openSync(file, 'r')
@@ -98,7 +106,9 @@ export function readSalt(file: string): Buffer | undefined {
   return head.equals(writeHead(salt).subarray(0, HEAD_BYTES)) ? salt : undefined
 }
 
-/** The two segments, or undefined if the length of the file is wrong. Throws the system's errors. */
+/**
+ * The two segments, or undefined if the length of the file is wrong. Throws the system's errors.
+ */
 export function readSegments(file: string): readonly Buffer[] | undefined {
   if (statSync(file).size !== LOG_FILE_BYTES) return undefined
   const bytes = readWholeSync(file, LOG_FILE_BYTES)
@@ -118,7 +128,10 @@ function writeHead(salt: Uint8Array): Buffer {
   return head
 }
 
-/** Writes all bytes. On a full disk the first write may store a part of them; the next one then fails and gives the reason. */
+/**
+ * Writes all bytes. On a full disk the first write may store a part of them; the next one then
+ * fails and gives the reason.
+ */
 function writeFully({ fd }: FileHandle, bytes: Uint8Array, at: number, written = 0): Promise<void> {
   return new Promise((resolve, reject) => {
     let done = written

@@ -1,10 +1,12 @@
 // A frame of the write-ahead log: the changes of one commit as bytes, with a checksum.
 //
-//   frame    CRC-32 of all that follows (4 bytes) · length of the content (4) · salt of the log (8) · sequence number (6) · content
-//   content  for each change: the table, or `space` (1) · length of the key (2) · length of the value + 1, or 0 for a removal (4) · key · value
+//   frame    CRC-32 of all that follows (4 bytes) · length of the content (4) · salt of the log (8)
+//            · sequence number (6) · content
+//   content  for each change: the table, or `space` (1) · length of the key (2) · length of the
+//            value + 1, or 0 for a removal (4) · key · value
 //
-// All numbers are little endian. The salt is a random number that belongs to the log and is never revealed. So nobody can store a
-// value that looks like a frame.
+// All numbers are little endian. The salt is a random number that belongs to the log and is never
+// revealed. So nobody can store a value that looks like a frame.
 import { crc32 } from 'node:zlib'
 import { borrowBytes } from '../keys.ts'
 import { KEY_MAX_BYTES, SEAL_BYTES, VALUE_MAX_BYTES } from '../limits.ts'
@@ -33,7 +35,10 @@ export function frameLength(changes: readonly Change[]): number {
   return length
 }
 
-/** The length of a frame, read from its header. `beginning` must have at least `frameLength([])` bytes. */
+/**
+ * The length of a frame, read from its header. `beginning` must have at least `frameLength([])`
+ * bytes.
+ */
 export function announcedLength(beginning: Buffer): number {
   return HEAD_BYTES + beginning.readUInt32LE(LENGTH_AT)
 }
@@ -63,7 +68,10 @@ export function writeFrame(
   into.writeUInt32LE(crc32(into.subarray(LENGTH_AT, length)))
 }
 
-/** The frame that begins at `at`, or undefined if there is no complete frame of this log. Its content shares memory with `bytes`. */
+/**
+ * The frame that begins at `at`, or undefined if there is no complete frame of this log. Its
+ * content shares memory with `bytes`.
+ */
 export function readFrame(bytes: Buffer, at: number, salt: Uint8Array): Frame | undefined {
   if (at + HEAD_BYTES > bytes.length) return undefined
   const length = announcedLength(bytes.subarray(at))
@@ -76,7 +84,10 @@ export function readFrame(bytes: Buffer, at: number, salt: Uint8Array): Frame | 
   return { sequence, length, content: bytes.subarray(at + HEAD_BYTES, at + length) }
 }
 
-/** The changes in the content of a frame, or undefined if it is malformed. They share memory with the content. */
+/**
+ * The changes in the content of a frame, or undefined if it is malformed. They share memory with
+ * the content.
+ */
 export function readChanges(content: Uint8Array): Change[] | undefined {
   const view = new DataView(content.buffer, content.byteOffset, content.byteLength)
   const changes: Change[] = []

@@ -1,13 +1,16 @@
-// The write-ahead log: each commit is appended as one frame, with one durable write. A checkpoint later writes many frames to the LMDB
-// database at once (logged-engine.ts).
+// The write-ahead log: each commit is appended as one frame, with one durable write. A checkpoint
+// later writes many frames to the LMDB database at once (logged-engine.ts).
 //
-// Two segments. The log fills one segment, and then the other one from its beginning, so the file never grows. Frames have increasing
-// numbers. The database notes the number up to which it has all frames ("applied"). Frames up to that number are obsolete. Those above it
-// have to be replayed after a crash.
+// Two segments. The log fills one segment, and then the other one from its beginning, so the file
+// never grows. Frames have increasing numbers. The database notes the number up to which it has all
+// frames ("applied"). Frames up to that number are obsolete. Those above it have to be replayed
+// after a crash.
 //
-// Torn and missing frames. A frame is written only when the one before is durable. So a power cut can leave only the last frame incomplete.
-// That frame was not acknowledged, so it is ignored. If a number is missing in front of a later frame, an acknowledged frame is lost, and
-// the log is damaged. A last frame that was damaged later looks like an incomplete one; this cannot be noticed.
+// Torn and missing frames. A frame is written only when the one before is durable. So a power cut
+// can leave only the last frame incomplete. That frame was not acknowledged, so it is ignored. If a
+// number is missing in front of a later frame, an acknowledged frame is lost, and the log is
+// damaged. A last frame that was damaged later looks like an incomplete one; this cannot be
+// noticed.
 import { LOG_BLOCK_BYTES, LOG_SEGMENT_BYTES } from '../limits.ts'
 import type { Change } from '../port.ts'
 import type { LogFile } from './file.ts'
@@ -35,8 +38,9 @@ export class Log {
   }
 
   /**
-   * Appends a frame. Resolves when it is durable; the caller must wait for that before the next call. If it rejects, with the system's
-   * error, the disk may have the frame, and the caller must end the log.
+   * Appends a frame. Resolves when it is durable; the caller must wait for that before the next
+   * call. If it rejects, with the system's error, the disk may have the frame, and the caller must
+   * end the log.
    * @param length the length of the frame, from `frameLength`
    */
   async append(changes: readonly Change[], length: number): Promise<void> {
@@ -45,7 +49,8 @@ export class Log {
     writeFrame(this.#buffer, length, this.salt, this.last + 1, changes)
     const start = LOG_BLOCK_BYTES + this.#segment * LOG_SEGMENT_BYTES + this.#at
     try {
-      // Only whole blocks are written. To write a part of one, the system would have to read the rest first.
+      // Only whole blocks are written. To write a part of one, the system would have to read the
+      // rest first.
       await this.#file.write(this.#buffer.subarray(0, blocks), start)
     } catch (error) {
       // Erases the frame, in case the database fails too and cannot end the log. A disk that has
@@ -57,7 +62,10 @@ export class Log {
     this.last++
   }
 
-  /** Continues at the beginning of the other segment. The database must already have all frames that are there. */
+  /**
+   * Continues at the beginning of the other segment. The database must already have all frames that
+   * are there.
+   */
   nextSegment(): void {
     this.#segment = 1 - this.#segment
     this.#at = 0

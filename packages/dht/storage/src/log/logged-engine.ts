@@ -1,22 +1,26 @@
-// An engine that writes to a write-ahead log first and to the LMDB database later. A commit to the log needs one disk sync. A commit to the
-// database needs two, and copies several pages for each key. With the log, the database gets about a thousand commits at once.
+// An engine that writes to a write-ahead log first and to the LMDB database later. A commit to the
+// log needs one disk sync. A commit to the database needs two, and copies several pages for each
+// key. With the log, the database gets about a thousand commits at once.
 //
 //   commit → one durable write to the log → kept in memory as pending, and readable → acknowledged
 //                                              ⋮ ten seconds later, or when the segment is full
 //                         checkpoint: the pending changes are written to the database → their segment of the log is free again
 //
-// Commits without the log. Some commits go directly to the database, after all pending changes: those before there is a log, large ones,
-// and those for which the disk has no room. So only the database has to deal with a full disk. The pending changes always fit, because room
-// for them is reserved before they are acknowledged.
+// Commits without the log. Some commits go directly to the database, after all pending changes:
+// those before there is a log, large ones, and those for which the disk has no room. So only the
+// database has to deal with a full disk. The pending changes always fit, because room for them is
+// reserved before they are acknowledged.
 //
-// Generations. The log has two segments, and the pending changes of each form a generation (pending.ts). A checkpoint writes the older one.
+// Generations. The log has two segments, and the pending changes of each form a generation
+// (pending.ts). A checkpoint writes the older one.
 //
-// Full log. If both segments are full, a commit waits for the checkpoint. Then writers wait as well, in a queue of limited size.
+// Full log. If both segments are full, a commit waits for the checkpoint. Then writers wait as
+// well, in a queue of limited size.
 //
 // Failed append. The disk may have the frame all the same, and a restart would replay it over later
-// commits. So the log ends before the commit is answered: the database gets the pending changes, and
-// notes that the log is closed. That takes no write to the log, and its room is reserved. If the
-// disk was only full, the commit then goes to the database.
+// commits. So the log ends before the commit is answered: the database gets the pending changes,
+// and notes that the log is closed. That takes no write to the log, and its room is reserved. If
+// the disk was only full, the commit then goes to the database.
 //
 // Failed disk. After any other failure of an append, and if a checkpoint or the end of a log fails,
 // nothing is written until `recover` succeeds. All acknowledged changes are in the log and in
@@ -49,8 +53,8 @@ import { type Generation, mergedChunk, PendingChanges } from './pending.ts'
 import { closeLog, commitBatches, logNote, recoverLog } from './recovery.ts'
 
 /**
- * Puts a log in front of the database. If there is a log already, its changes are written to the database first; see `recoverLog` for the
- * errors.
+ * Puts a log in front of the database. If there is a log already, its changes are written to the
+ * database first; see `recoverLog` for the errors.
  * @param file the path of the log
  */
 export async function createLoggedEngine(
@@ -111,8 +115,8 @@ class LoggedEngine implements Engine {
   }
 
   /**
-   * Commits a change of a format mark (../format.ts). The format number rises before the mark is written, and falls after it is removed, so no crash
-   * leaves it too low.
+   * Commits a change of a format mark (../format.ts). The format number rises before the mark is
+   * written, and falls after it is removed, so no crash leaves it too low.
    */
   async #commitMark(changes: readonly Change[]): Promise<void> {
     await this.#flush()
@@ -121,7 +125,10 @@ class LoggedEngine implements Engine {
     await noteFormat(this.#base)
   }
 
-  /** Appends the changes to the log. Resolves to whether that was possible; if so, they are durable and readable. */
+  /**
+   * Appends the changes to the log. Resolves to whether that was possible; if so, they are durable
+   * and readable.
+   */
   async #append(log: Log, changes: readonly Change[]): Promise<boolean> {
     const length = frameLength(changes)
     if (length > LOG_FRAME_MAX_BYTES || changes.length > LOG_SEGMENT_CHANGES) return false
@@ -176,11 +183,15 @@ class LoggedEngine implements Engine {
   #onTimer(): void {
     this.#timer = undefined
     this.#isDue = true
-    // While a commit is in progress, its frame may be in this segment of the log, but its changes are not in the generation yet.
+    // While a commit is in progress, its frame may be in this segment of the log, but its changes
+    // are not in the generation yet.
     if (!this.#isCommitting && this.#checkpoint === undefined) this.#beginCheckpoint()
   }
 
-  /** Writes the newer generation to the database. New commits go to the other segment. No other checkpoint may be in progress. */
+  /**
+   * Writes the newer generation to the database. New commits go to the other segment. No other
+   * checkpoint may be in progress.
+   */
   #beginCheckpoint(): void {
     this.#isDue = false
     clearTimeout(this.#timer)
@@ -204,7 +215,8 @@ class LoggedEngine implements Engine {
     )
   }
 
-  // The note of the last applied frame (recovery.ts) goes with the last batch, so the database records the checkpoint only when all of it is written.
+  // The note of the last applied frame (recovery.ts) goes with the last batch, so the database
+  // records the checkpoint only when all of it is written.
   async #writeToDatabase(generation: Generation, note: Note): Promise<void> {
     let last: Change[] = []
     for (const batch of commitBatches(generation.ordered())) {
@@ -223,8 +235,8 @@ class LoggedEngine implements Engine {
   }
 
   /**
-   * Called at each commit while there is no log. After many commits in a short time it starts to create a log file, which takes a
-   * while. When the file is there, it returns the log.
+   * Called at each commit while there is no log. After many commits in a short time it starts to
+   * create a log file, which takes a while. When the file is there, it returns the log.
    */
   async #beginLog(): Promise<Log | undefined> {
     const now = steadyMs()
@@ -235,7 +247,8 @@ class LoggedEngine implements Engine {
       this.#creatingLog ??= this.#makeDraft()
     if (this.#draftSalt === undefined) return undefined
     const salt = this.#draftSalt
-    // `close` removes a log file that is not in use. From here on the database may know the log, so the file must stay.
+    // `close` removes a log file that is not in use. From here on the database may know the log, so
+    // the file must stay.
     this.#draftSalt = undefined
     try {
       await this.#base.notes.set(...logNote(salt, 0))
@@ -312,7 +325,8 @@ class LoggedEngine implements Engine {
         compaction.rename(this.#rename)
         this.#base = copy
         try {
-          // Without this, a power cut could bring the old file back, without the commits that follow.
+          // Without this, a power cut could bring the old file back, without the commits that
+          // follow.
           syncFolder(dirname(this.#file))
         } catch (error) {
           throw this.#failed(error)
@@ -372,7 +386,8 @@ class LoggedEngine implements Engine {
       await this.#flush()
       await this.#endLog()
     } catch (error) {
-      // The pending changes are in the log. They are written to the database when it is opened the next time.
+      // The pending changes are in the log. They are written to the database when it is opened the
+      // next time.
       if (!(error instanceof StorageError)) throw error
     } finally {
       clearTimeout(this.#timer)

@@ -1,8 +1,9 @@
-// The changes that are durable in the write-ahead log but not in the database yet. They are kept in memory, and read before the database,
-// so that a read sees everything that was acknowledged.
+// The changes that are durable in the write-ahead log but not in the database yet. They are kept in
+// memory, and read before the database, so that a read sees everything that was acknowledged.
 //
-// There are two generations, one for each segment of the log. While the older one is being written to the database, new changes go into the
-// newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
+// There are two generations, one for each segment of the log. While the older one is being written
+// to the database, new changes go into the newer one. It is harmless that the database already has
+// a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
 import { SortedMap } from '@halley/model'
 import { type Engine, type Span, spanAsText, spanBeyond } from '../engine.ts'
@@ -17,7 +18,9 @@ export class Generation {
   readonly spaces = bySpace(() => new SortedMap<Change>())
   /** The most disk space that these changes can take in the database. */
   demand: WriteSize
-  /** Whether nothing was added. Changes that have cancelled each other still take a part of the log. */
+  /**
+   * Whether nothing was added. Changes that have cancelled each other still take a part of the log.
+   */
   isEmpty = true
 
   /** @param pageBytes the size of a page in the database to which the changes will be written */
@@ -26,8 +29,8 @@ export class Generation {
   }
 
   /**
-   * Adds changes without copying them. Of several changes to one key the last one counts. A new key that is removed again leaves nothing,
-   * so the database never sees most entries of a Raft log.
+   * Adds changes without copying them. Of several changes to one key the last one counts. A new key
+   * that is removed again leaves nothing, so the database never sees most entries of a Raft log.
    */
   add(changes: readonly Change[]): void {
     const cancelled: Change[] = []
@@ -52,7 +55,9 @@ export class Generation {
   }
 }
 
-/** The change without its promise that the key is new, so that a later removal does not cancel it. */
+/**
+ * The change without its promise that the key is new, so that a later removal does not cancel it.
+ */
 function asKnown(change: Change): Change {
   return { ...change, isNew: false }
 }
@@ -87,10 +92,14 @@ export class PendingChanges {
     this.newer = new Generation(this.#pageBytes)
   }
 
-  /** A snapshot of the changes, which later ones do not affect. It has them all in its newer generation. */
+  /**
+   * A snapshot of the changes, which later ones do not affect. It has them all in its newer
+   * generation.
+   */
   copy(): PendingChanges {
     const copied = new PendingChanges(this.#pageBytes)
-    // The database may have a new key of the older generation by now, so its removal must not cancel it.
+    // The database may have a new key of the older generation by now, so its removal must not
+    // cancel it.
     if (this.older !== undefined) copied.newer.add(Array.from(this.older.ordered(), asKnown))
     copied.newer.add([...this.newer.ordered()])
     return copied
@@ -120,7 +129,10 @@ export class PendingChanges {
   }
 }
 
-/** If all entries of a chunk were removed by pending changes, the next chunk is this many times as large. */
+/**
+ * If all entries of a chunk were removed by pending changes, the next chunk is this many times as
+ * large.
+ */
 const GROWTH = 4
 const MAX_ENTRIES = 1_000
 

@@ -1,11 +1,15 @@
-// Crash recovery: opens the write-ahead log of a data folder, and replays the frames (commits) that the database lacks.
+// Crash recovery: opens the write-ahead log of a data folder, and replays the frames (commits) that
+// the database lacks.
 //
-// The database stores a note about its log: the log's random id (its salt), the number of the last frame that the database has, and whether
-// the log is open or closed. Two rules make sure that the folder can be opened no matter when the process crashed:
+// The database stores a note about its log: the log's random id (its salt), the number of the last
+// frame that the database has, and whether the log is open or closed. Two rules make sure that the
+// folder can be opened no matter when the process crashed:
 //
-//   - Beginning a log: the file is created as `halley.log.new`, the database notes its salt, and then the file is renamed to `halley.log`.
-//   - Ending a log: all frames are written to the database, the database notes that the log is closed, and then the file is removed.
-//     A refused frame that reached the disk anyway is discarded with the log.
+//   - Beginning a log: the file is created as `halley.log.new`, the database notes its salt, and
+//     then the file is renamed to `halley.log`.
+//   - Ending a log: all frames are written to the database, the database notes that the log is
+//     closed, and then the file is removed. A refused frame that reached the disk anyway is
+//     discarded with the log.
 //
 // A log with a salt other than the one in the note comes from another database. It is refused.
 import { existsSync } from 'node:fs'
@@ -37,7 +41,8 @@ export function logNote(
 }
 
 /**
- * Writes to the database what only the log has. Returns the log, ready for new frames, or undefined if there is none.
+ * Writes to the database what only the log has. Returns the log, ready for new frames, or undefined
+ * if there is none.
  * @throws StorageError DAMAGED, FOREIGN_LOG, DISK_FULL, WRITE_FAILED; or an error of the system
  */
 export async function recoverLog(base: LmdbEngine, file: string): Promise<Log | undefined> {
@@ -76,7 +81,8 @@ export async function closeLog(base: LmdbEngine): Promise<void> {
 }
 
 /**
- * Writes the frames after `applied` to the database. This is idempotent, so the process may crash at any time.
+ * Writes the frames after `applied` to the database. This is idempotent, so the process may crash
+ * at any time.
  * @returns the highest number that a frame has had
  */
 async function replay(

@@ -1,5 +1,5 @@
-// A disk that fails within this process: Node's calls are replaced, and so are whole commits of LMDB,
-// whose own calls only preloaded-disk.ts can reach.
+// A disk that fails within this process: Node's calls are replaced, and so are whole commits of
+// LMDB, whose own calls only preloaded-disk.ts can reach.
 import fs from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'

@@ -183,7 +183,10 @@ async function templateOf(parent: string, { hasLog }: Workload): Promise<(folder
   }
 }
 
-/** Returns the name of the file that the fault has hit, or undefined if the workload has fewer calls. */
+/**
+ * Returns the name of the file that the fault has hit, or undefined if the workload has fewer
+ * calls.
+ */
 function trial(
   disk: Disk,
   workload: Workload,

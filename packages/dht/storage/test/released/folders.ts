@@ -1,8 +1,10 @@
-// Data folders as released versions left them. Each commit has a folder here, with the files of these:
+// Data folders as released versions left them. Each commit has a folder here, with the files of
+// these:
 //
 //   closed        objects of all kinds, from a node that was stopped
 //   killed        the same, from a node that was killed
-//   marked-keys   objects whose keys begin with a byte order mark, from a version that misread them in its indexes
+//   marked-keys   objects whose keys begin with a byte order mark, from a version that misread them
+//                 in its indexes
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'

@@ -12,7 +12,9 @@ const NONCE_BYTES = 12
 /** The characters that the cache of verified entries holds. It is emptied when it is full. */
 const CACHED_CHARACTERS = 4 * 1024 * 1024
 
-/** A random secret for private values: 256 bits in base64url, which fit into the fragment of a link. */
+/**
+ * A random secret for private values: 256 bits in base64url, which fit into the fragment of a link.
+ */
 export function createSecret(): string {
   return toBase64Url(crypto.getRandomValues(new Uint8Array(32)))
 }
@@ -21,7 +23,10 @@ export async function sign(user: User, key: string, entry: UnsignedEntry): Promi
   return { ...entry, signature: await signText(user, signedText(key, entry)) }
 }
 
-/** Verifies the signatures of entries, with a cache, because most entries of an answer were in the answer before. */
+/**
+ * Verifies the signatures of entries, with a cache, because most entries of an answer were in the
+ * answer before.
+ */
 export class Signatures {
   /** By their signatures. */
   readonly #valid = new Map<string, { readonly key: string; readonly entry: UnsignedEntry }>()
@@ -61,8 +66,8 @@ function isSame(a: UnsignedEntry, b: UnsignedEntry): boolean {
 }
 
 /**
- * Encrypts private values with AES-256-GCM. The owned key, the author and the entry's name are associated data, so nobody can copy a ciphertext
- * and sign it as their own.
+ * Encrypts private values with AES-256-GCM. The owned key, the author and the entry's name are
+ * associated data, so nobody can copy a ciphertext and sign it as their own.
  */
 export class Cipher {
   readonly #secret: Parameters<typeof crypto.subtle.encrypt>[1]
@@ -74,7 +79,8 @@ export class Cipher {
         'SECRET_INVALID',
         'a secret has to come from `createSecret`; is the link cut off?'
       )
-    // Whoever can read a page's traffic on plain HTTP can also change the page, and take the secret.
+    // Whoever can read a page's traffic on plain HTTP can also change the page, and take the
+    // secret.
     if (crypto.subtle === undefined)
       throw new HalleyError('CRYPTO_MISSING', 'private values need a page from HTTPS or localhost')
     const usages = ['encrypt', 'decrypt'] as const

@@ -1,8 +1,11 @@
-// Reads an owned key through several gateways. A signature cannot show that a gateway withholds a later entry, but another gateway can.
-// Each answer is verified by itself, and only then merged with the others, so a dishonest gateway cannot spoil those of honest ones.
+// Reads an owned key through several gateways. A signature cannot show that a gateway withholds a
+// later entry, but another gateway can. Each answer is verified by itself, and only then merged
+// with the others, so a dishonest gateway cannot spoil those of honest ones.
 //
-// An owned key holds signed entries, one of which has the owner's rules. These give each author a standing: a member is the owner or a listed writer, and a
-// guest's entry counts if the owner's validator accepts it. `history.validator` is the number (`seq`) of the rules that last changed the validator.
+// An owned key holds signed entries, one of which has the owner's rules. These give each author a
+// standing: a member is the owner or a listed writer, and a guest's entry counts if the owner's
+// validator accepts it. `history.validator` is the number (`seq`) of the rules that last changed
+// the validator.
 import {
   latestEntries,
   rulesOf,
@@ -24,10 +27,16 @@ export interface Verified {
 /** What one gateway shows, or why it shows nothing. */
 export type Shown = Verified | Error
 
-/** If the first gateways have not answered after this many milliseconds, the others are asked as well. */
+/**
+ * If the first gateways have not answered after this many milliseconds, the others are asked as
+ * well.
+ */
 const HEDGE_MS = 1_000
 
-/** Asks gateways until `needed` have answered. @throws the error of a gateway, if too few are left */
+/**
+ * Asks gateways until `needed` have answered.
+ * @throws the error of a gateway, if too few are left
+ */
 export function readFrom<Gateway>(
   key: string,
   gateways: readonly Gateway[],
@@ -57,7 +66,10 @@ export function readFrom<Gateway>(
   })
 }
 
-/** Follows all gateways, and yields what they show together, or an error while fewer than `needed` show anything. */
+/**
+ * Follows all gateways, and yields what they show together, or an error while fewer than `needed`
+ * show anything.
+ */
 export function watchAt<Gateway>(
   key: string,
   gateways: readonly Gateway[],
@@ -96,10 +108,11 @@ export function watchAt<Gateway>(
 }
 
 /**
- * Merges what the gateways have shown. Undefined while it has to wait for those that have not answered.
+ * Merges what the gateways have shown. Undefined while it has to wait for those that have not
+ * answered.
  *
- * The reader assumes that one of any `needed` gateways is honest. So a gateway that is caught forging counts as having answered, but one
- * that fails does not: it may be the honest one.
+ * The reader assumes that one of any `needed` gateways is honest. So a gateway that is caught
+ * forging counts as having answered, but one that fails does not: it may be the honest one.
  */
 function merged(
   key: string,
@@ -129,7 +142,8 @@ function merged(
 function union(key: string, answers: readonly Verified[], forgeries: number): Verified {
   const rules = rulesOf(answers.flatMap(({ entries }) => entries))
   const permitted = answers.flatMap((answer) => {
-    // Only homes run the validator. A guest's entry that they accepted under an earlier validator, or while its author was a writer, may be gone by now.
+    // Only homes run the validator. A guest's entry that they accepted under an earlier validator,
+    // or while its author was a writer, may be gone by now.
     const rulesSeq = answer.entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
     const hasValidator = rulesSeq >= (rules.history?.validator ?? 0)
     return answer.entries.filter((entry) => {

@@ -1,8 +1,10 @@
-// Detects rollbacks of owned keys. A dishonest node may answer with an older entry, or leave one out ("step back"). Signatures cannot show
-// that, because the older entry is authentic too. So the client remembers the highest sequence number that it has seen in each slot. A slot
-// is an author with a name, and holds one entry; the owner's rules have the slot `rules`.
+// Detects rollbacks of owned keys. A dishonest node may answer with an older entry, or leave one
+// out ("step back"). Signatures cannot show that, because the older entry is authentic too. So the
+// client remembers the highest sequence number that it has seen in each slot. A slot is an author
+// with a name, and holds one entry; the owner's rules have the slot `rules`.
 //
-// An entry may also vanish for a good reason: new rules may have removed it. Their history (rules.ts) tells whether that can be so.
+// An entry may also vanish for a good reason: new rules may have removed it. Their history
+// (rules.ts) tells whether that can be so.
 import {
   ownerOf,
   rulesOf,
@@ -20,15 +22,18 @@ export interface Memory {
   setItem(name: string, text: string): void
 }
 
-/** The sequence number of each slot. It is negative if a validator may have removed the entry: it may be absent, but not older. */
+/**
+ * The sequence number of each slot. It is negative if a validator may have removed the entry: it
+ * may be absent, but not older.
+ */
 export type Seen = ReadonlyMap<string, number>
 
 /** Without a memory of its own, a client remembers this many keys. */
 const KEYS = 10_000
 
 /**
- * How many missing entries of guests are remembered: as many as a key can hold. A gateway that shows new ones in each answer must not fill
- * the page's storage.
+ * How many missing entries of guests are remembered: as many as a key can hold. A gateway that
+ * shows new ones in each answer must not fill the page's storage.
  */
 const MISSING_GUESTS = 2_400
 
@@ -54,7 +59,8 @@ export class History {
   /** @param entries verified, and one for each slot */
   add(key: string, entries: readonly SignedEntry[]): void {
     const [before, seen] = [this.of(key), seenIn(entries)]
-    // Answers arrive in any order. One with earlier rules is ignored, because what it shows may be revoked by now.
+    // Answers arrive in any order. One with earlier rules is ignored, because what it shows may be
+    // revoked by now.
     if ((seen.get('rules') ?? 0) < (before.get('rules') ?? 0)) return
     const gaps = gapsIn(key, entries, before, seen)
     // The entries that have been missing longest come last, so that a gateway cannot push them out.
@@ -66,8 +72,9 @@ export class History {
   }
 
   /**
-   * Adds a part of an answer, which includes its rules. Returns false, and does nothing, unless these are
-   * the rules that were seen last: new rules may have removed any entry, so they need the whole answer.
+   * Adds a part of an answer, which includes its rules. Returns false, and does nothing, unless
+   * these are the rules that were seen last: new rules may have removed any entry, so they need the
+   * whole answer.
    */
   addPart(key: string, entries: readonly SignedEntry[]): boolean {
     const [before, shown] = [this.of(key), seenIn(entries)]
@@ -83,7 +90,9 @@ export class History {
   }
 }
 
-/** The entries that were seen before, and that this answer wrongly lacks or has in an older version. */
+/**
+ * The entries that were seen before, and that this answer wrongly lacks or has in an older version.
+ */
 export function missingIn(key: string, entries: readonly SignedEntry[], seen: Seen): Gap[] {
   return gapsIn(key, entries, seen, seenIn(entries)).filter(
     ({ isRequired, isOlder }) => isRequired || isOlder
@@ -114,7 +123,8 @@ function gapsIn(key: string, entries: readonly SignedEntry[], seen: Seen, shown:
     const author = slot === 'rules' ? owner : slot.slice(0, owner.length)
     const entry = { author, name: slot.slice(owner.length + 1), seq: Math.abs(remembered) }
     const standing = standingOf(key, rules, entry)
-    // When the rules last changed this author's rights. A change after the rules that the client has seen may have removed the entry.
+    // When the rules last changed this author's rights. A change after the rules that the client
+    // has seen may have removed the entry.
     const changes = [
       writers?.[author] ?? 0,
       banned?.[author] ?? 0,

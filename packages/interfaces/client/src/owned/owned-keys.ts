@@ -1,9 +1,12 @@
-// The client's methods for owned keys (docs/build/owned.md). It trusts no node: it signs what it writes, and verifies each answer.
+// The client's methods for owned keys (docs/build/owned.md). It trusts no node: it signs what it
+// writes, and verifies each answer.
 //
-// An owned key holds signed entries, each with a sequence number (`seq`); for each author and name, the highest wins. One entry holds the
-// owner's rules, which say who may write: members (the owner and the listed writers), and guests if a validator accepts their entries.
-// An entry's slot is `AUTHOR/NAME`, where the key's value has the empty name, or `rules`. `Seen` has the highest `seq` that this client has seen in each
-// slot. It is negative if a validator may have removed the entry since.
+// An owned key holds signed entries, each with a sequence number (`seq`); for each author and name,
+// the highest wins. One entry holds the owner's rules, which say who may write: members (the owner
+// and the listed writers), and guests if a validator accepts their entries. An entry's slot is
+// `AUTHOR/NAME`, where the key's value has the empty name, or `rules`. `Seen` has the highest `seq`
+// that this client has seen in each slot. It is negative if a validator may have removed the entry
+// since.
 //
 //   an answer ──► form, signatures, rules ──► not behind what was seen? ──► decrypt ──► the result
 //                      └──► SIGNATURE_INVALID      └──► read every home, once ──► STEPPED_BACK, or for guests `missing`
@@ -44,7 +47,10 @@ import type { EntrySource } from './source.ts'
 export interface OwnedKeysOptions {
   /** Signs what is written. Default: nobody, so keys can only be read. */
   readonly user?: User | undefined
-  /** Keeps the sequence numbers that were seen, such as `localStorage`. Default: they are forgotten when the program ends. */
+  /**
+   * Keeps the sequence numbers that were seen, such as `localStorage`. Default: they are forgotten
+   * when the program ends.
+   */
   readonly memory?: Memory | undefined
 }
 
@@ -53,12 +59,18 @@ export interface OwnedWatchOptions {
   readonly secret?: string
   /** Aborts the request. A write may already have been applied. */
   readonly signal?: AbortSignal | undefined
-  /** For `get` and `watch`: merge the answers of this many of the client's `nodes`, so that one honest gateway among them is enough. Default: 1. */
+  /**
+   * For `get` and `watch`: merge the answers of this many of the client's `nodes`, so that one
+   * honest gateway among them is enough. Default: 1.
+   */
   readonly gateways?: number | undefined
 }
 
 export interface OwnedGetOptions extends OwnedWatchOptions {
-  /** Wait for all homes that are up, so that one honest home is enough for the latest entries. Default: R homes. */
+  /**
+   * Wait for all homes that are up, so that one honest home is enough for the latest entries.
+   * Default: R homes.
+   */
   readonly everyHome?: boolean | undefined
 }
 
@@ -72,7 +84,10 @@ export interface OwnedEntry<T = Value> {
   readonly author: string
   /** The name of the entry. */
   readonly name: string
-  /** Grows with each change. It is usually the time of the change in milliseconds, but the author chooses it. */
+  /**
+   * Grows with each change. It is usually the time of the change in milliseconds, but the author
+   * chooses it.
+   */
   readonly seq: number
   /** The value, decrypted if it was encrypted. */
   readonly value: T
@@ -86,27 +101,45 @@ export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEnt
   readonly entries: readonly OwnedEntry<E>[]
   /** The rules that the owner has set for the key. */
   readonly rules: Rules
-  /** With a validator: all guests that take room, the largest first, also those whose entries are deletions or were skipped. */
+  /**
+   * With a validator: all guests that take room, the largest first, also those whose entries are
+   * deletions or were skipped.
+   */
   readonly guests?: readonly Guest[]
   /** Entries that were left out, because they could not be decrypted or decoded. */
   readonly skipped: number
-  /** Invalid entries of guests that were left out, and with `gateways` whole answers. Usually that means that a gateway lies. */
+  /**
+   * Invalid entries of guests that were left out, and with `gateways` whole answers. Usually that
+   * means that a gateway lies.
+   */
   readonly forged: number
-  /** Entries of guests that this client has seen, and that the homes now lack or have older versions of. Nodes lie, or have lied before. */
+  /**
+   * Entries of guests that this client has seen, and that the homes now lack or have older versions
+   * of. Nodes lie, or have lied before.
+   */
   readonly missing: readonly Pick<OwnedEntry, 'author' | 'name' | 'seq'>[]
 }
 
 export interface OwnedChange<T = Value, E = Value> extends OwnedResult<T, E> {
-  /** Why the current state is not known. The other fields show the last verified one, and the watch continues. */
+  /**
+   * Why the current state is not known. The other fields show the last verified one, and the watch
+   * continues.
+   */
   readonly error?: HalleyError
 }
 
 export type OwnedWrite = Pick<OwnedEntry, 'name' | 'seq'>
 
-/** An answer that has passed the check for rollbacks. `entries` leaves out those that are older than what was seen, and `stored` has all. */
+/**
+ * An answer that has passed the check for rollbacks. `entries` leaves out those that are older than
+ * what was seen, and `stored` has all.
+ */
 type Accepted = Verified & Pick<OwnedResult, 'missing'> & { readonly stored: Verified['entries'] }
 
-/** What to write. `seq` is set only for rules, which depend on the entries that were just read, and so are not retried with a higher one. */
+/**
+ * What to write. `seq` is set only for rules, which depend on the entries that were just read, and
+ * so are not retried with a higher one.
+ */
 type Content = Pick<SignedEntry, 'kind' | 'body'> & { readonly seq?: number }
 
 /** What decides an entry's slot. */
@@ -114,13 +147,22 @@ type Place = Pick<SignedEntry, 'author' | 'name' | 'kind'>
 
 type ContentOf = (place: Pick<SignedEntry, 'author' | 'name'>, cipher?: Cipher) => Promise<Content>
 
-/** A write has to exceed the other writers' sequence numbers, but only up to this one, so that no writer can use up the owner's. */
+/**
+ * A write has to exceed the other writers' sequence numbers, but only up to this one, so that no
+ * writer can use up the owner's.
+ */
 const HIGHEST_FOLLOWED = 2 ** 52
 
-/** The limit on an answer: twice what a key can hold. Anybody can sign any number of entries as a guest, and each costs a reader time and memory. */
+/**
+ * The limit on an answer: twice what a key can hold. Anybody can sign any number of entries as a
+ * guest, and each costs a reader time and memory.
+ */
 const ANSWER_BYTES = 2 * 1024 * 1024
 
-/** Owned keys through a node of the library. That node runs in the same program and has verified the signatures, so they are not checked again. */
+/**
+ * Owned keys through a node of the library. That node runs in the same program and has verified the
+ * signatures, so they are not checked again.
+ */
 export function ownedKeys(
   node: {
     /** The node's access to the entries of owned keys. */
@@ -141,7 +183,10 @@ export class OwnedKeys {
   readonly #user: User | undefined
   readonly #history: History
   readonly #signatures: Pick<Signatures, 'isValid'>
-  /** The last write of each key that has one in flight. Writes of a key take turns, so the last one that was called wins. */
+  /**
+   * The last write of each key that has one in flight. Writes of a key take turns, so the last one
+   * that was called wins.
+   */
   readonly #writes = new Map<string, Promise<unknown>>()
 
   /** @param gateways one source for each node that the client knows */
@@ -170,7 +215,10 @@ export class OwnedKeys {
     return resultOf(key, await this.#read(key, options), cipher)
   }
 
-  /** Yields the current state, and then each later one. A state that fails verification is never shown: it becomes an `error`. */
+  /**
+   * Yields the current state, and then each later one. A state that fails verification is never
+   * shown: it becomes an `error`.
+   */
   async *watch<T = Value, E = Value>(
     key: string,
     options: OwnedWatchOptions = {}
@@ -195,7 +243,8 @@ export class OwnedKeys {
     for await (const state of states) {
       let failure = state instanceof Error ? state : undefined
       try {
-        // A state may be behind merely because a write of this client has overtaken it. The read then finds a later one.
+        // A state may be behind merely because a write of this client has overtaken it. The read
+        // then finds a later one.
         if (!(state instanceof Error))
           last = await resultOf(
             key,
@@ -233,14 +282,20 @@ export class OwnedKeys {
     return this.put(key, value, { ...options, name: newId() })
   }
 
-  /** Deletes the value, or with `name` one of the user's entries. The deletion is signed, and is kept. */
+  /**
+   * Deletes the value, or with `name` one of the user's entries. The deletion is signed, and is
+   * kept.
+   */
   delete(key: string, options: OwnedPutOptions = {}): Promise<OwnedWrite> {
     return this.#inTurn(key, () =>
       this.#write(key, options, async () => ({ kind: 'deleted', body: '' }))
     )
   }
 
-  /** The owner changes the settings that it names, and `null` clears one. Entries that the rules then do not permit are removed. */
+  /**
+   * The owner changes the settings that it names, and `null` clears one. Entries that the rules
+   * then do not permit are removed.
+   */
   share(
     key: string,
     changes: RuleChanges,
@@ -256,7 +311,8 @@ export class OwnedKeys {
       const contentOf = async ({ author }: Pick<SignedEntry, 'author'>): Promise<Content> => {
         if (author !== ownerOf(key))
           throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
-        // Only the rules have to be current: the owner must be able to revoke a writer whose entries are missing.
+        // Only the rules have to be current: the owner must be able to revoke a writer whose
+        // entries are missing.
         const seen = this.#history.of(key).get('rules') ?? 0
         const { entries } = await this.#verify(
           key,
@@ -307,8 +363,9 @@ export class OwnedKeys {
     return { name, seq: await this.#store(key, this.#user, entry, options) }
   }
 
-  // Signs and writes an entry, in at most two attempts. The first may lose, because another device or writer may have a clock that is ahead. But
-  // its answer shows every write that was complete when this one began, so the second attempt supersedes them all. Whatever supersedes the second
+  // Signs and writes an entry, in at most two attempts. The first may lose, because another device
+  // or writer may have a clock that is ahead. But its answer shows every write that was complete
+  // when this one began, so the second attempt supersedes them all. Whatever supersedes the second
   // is concurrent with it.
   async #store(
     key: string,
@@ -316,7 +373,8 @@ export class OwnedKeys {
     entry: Omit<UnsignedEntry, 'seq'> & Content,
     { signal }: OwnedPutOptions
   ): Promise<number> {
-    // A `seq` above this has all the rights that the rules give the user. The first answer shows those rules.
+    // A `seq` above this has all the rights that the rules give the user. The first answer shows
+    // those rules.
     let floor = 0
     for (let isLast = entry.seq !== undefined; ; isLast = true) {
       const seen = this.#history.of(key)
@@ -339,7 +397,8 @@ export class OwnedKeys {
         }
       )
       const latest = entries.findLast((other) => competes(entry, other))
-      // 0: the key shows this entry. Positive: another has superseded it. Negative: the key shows an earlier one, or none.
+      // 0: the key shows this entry. Positive: another has superseded it. Negative: the key shows
+      // an earlier one, or none.
       const order = latest === undefined ? -1 : compareEntries(latest, signed)
       if (order === 0 || (order > 0 && isLast)) return signed.seq
       if (order < 0 && refusal === undefined)
@@ -352,8 +411,9 @@ export class OwnedKeys {
     }
   }
 
-  // A write shows no entries to its caller, so it checks only the rules and the entries that could hide it.
-  // If the rules are new, or one of those entries is behind, the whole answer is checked like that of a get.
+  // A write shows no entries to its caller, so it checks only the rules and the entries that could
+  // hide it. If the rules are new, or one of those entries is behind, the whole answer is checked
+  // like that of a get.
   async #acceptWrite(
     key: string,
     entry: Place,
@@ -372,7 +432,8 @@ export class OwnedKeys {
 
   async #read(key: string, options: OwnedGetOptions): Promise<Accepted> {
     const { everyHome, signal } = options
-    // Taken before the request: what the client sees while the request is in flight may be later than its answer, which is no rollback.
+    // Taken before the request: what the client sees while the request is in flight may be later
+    // than its answer, which is no rollback.
     const seen = this.#history.of(key)
     const needed = this.#needed(options)
     const read = async (source: EntrySource, signal: AbortSignal | undefined) =>
@@ -399,8 +460,9 @@ export class OwnedKeys {
     throw new HalleyError('REQUEST_INVALID', message)
   }
 
-  // Checks an answer against what the client has seen before (memory.ts). A missing entry of a member fails the get, but one of a guest does not:
-  // anybody can be a guest, also a gateway that shows an entry which no home has.
+  // Checks an answer against what the client has seen before (memory.ts). A missing entry of a
+  // member fails the get, but one of a guest does not: anybody can be a guest, also a gateway that
+  // shows an entry which no home has.
   async #accept(
     key: string,
     verified: Verified,
@@ -423,8 +485,9 @@ export class OwnedKeys {
     }
   }
 
-  // Checks an answer's form, signatures and rules. A guest's entry with a weak public key is left out. Implementations of Ed25519 disagree about
-  // such keys, and a guest must not be able to make the owned key unreadable.
+  // Checks an answer's form, signatures and rules. A guest's entry with a weak public key is left
+  // out. Implementations of Ed25519 disagree about such keys, and a guest must not be able to make
+  // the owned key unreadable.
   async #verify(key: string, answer: unknown): Promise<Verified> {
     const sent = parseEntries(key, answer)
     if (sent === undefined) throw forgery('the node has not sent a list of signed entries')
@@ -447,7 +510,10 @@ export class OwnedKeys {
   }
 }
 
-/** Checks the key and the options, and returns the cipher if there is a `secret`. An option for objects, such as `ttl` or `ifMatch`, is refused. */
+/**
+ * Checks the key and the options, and returns the cipher if there is a `secret`. An option for
+ * objects, such as `ttl` or `ifMatch`, is refused.
+ */
 async function prepare(
   key: string,
   options: OwnedWatchOptions,
@@ -466,7 +532,10 @@ function isValue({ name, kind }: Place): boolean {
   return name === '' && kind !== 'rules'
 }
 
-/** Whether the other entry can hide this one. The values of all writers compete, because only the latest is shown. */
+/**
+ * Whether the other entry can hide this one. The values of all writers compete, because only the
+ * latest is shown.
+ */
 function competes(entry: Place, other: Place): boolean {
   if (other.name !== entry.name) return false
   return isValue(entry) ? isValue(other) : other.author === entry.author && !isValue(other)
@@ -494,7 +563,10 @@ function nextSeq(entry: Place, seen: Seen): number {
   return next
 }
 
-/** Decrypts and decodes the entries into the result. An entry that cannot be opened is skipped, so that no writer can make the key unreadable. */
+/**
+ * Decrypts and decodes the entries into the result. An entry that cannot be opened is skipped, so
+ * that no writer can make the key unreadable.
+ */
 async function resultOf<T, E>(
   key: string,
   { entries, stored, rules: signed, forged, missing }: Accepted,
@@ -527,7 +599,8 @@ async function resultOf<T, E>(
     if (entry.kind !== 'deleted') latest = await open<T>(entry)
     if (entry.kind === 'deleted' || latest !== undefined) break
   }
-  // The reader's secret is wrong if it does not open what the owner has written, or anything at all.
+  // The reader's secret is wrong if it does not open what the owner has written, or anything at
+  // all.
   const isEmpty = latest === undefined && named.length === 0
   for (const { author, error } of failures)
     if (error.code === 'DECRYPTION_FAILED' && (isEmpty || author === ownerOf(key))) throw error

@@ -1,17 +1,20 @@
-// Builds the rules of an owned key, as its owner signs them. The rules say who may write entries: the listed writers, and guests if a
-// validator accepts their entries, but no banned user. They are stored as an entry themselves. Each entry has a sequence number (`seq`),
-// which is normally its author's clock in milliseconds.
+// Builds the rules of an owned key, as its owner signs them. The rules say who may write entries:
+// the listed writers, and guests if a validator accepts their entries, but no banned user. They are
+// stored as an entry themselves. Each entry has a sequence number (`seq`), which is normally its
+// author's clock in milliseconds.
 //
 // This file adds two things to the rules that the owner asks for:
 //
-// 1. A history (`RulesHistory`). When a user loses a right, the history records a floor: a sequence number up to which the user's entries
-//    do not have that right, even if later rules grant it again. For example:
+// 1. A history (`RulesHistory`). When a user loses a right, the history records a floor: a sequence
+//    number up to which the user's entries do not have that right, even if later rules grant it
+//    again. For example:
 //
 //      seq 100   Bob, a writer, writes an entry
 //      seq 200   the owner revokes Bob          history.writers = { bob: 200 }   the entry is removed
 //      seq 300   the owner adds Bob again       history.writers = { bob: 300 }   a replayed copy of the entry stays invalid
 //
-// 2. Batches of bans. If the bans do not fit into one entry, the owner signs a series of rules, each of which bans some of the users.
+// 2. Batches of bans. If the bans do not fit into one entry, the owner signs a series of rules,
+//    each of which bans some of the users.
 import {
   bytesOfText,
   ENTRY_BODY_BYTES,
@@ -26,18 +29,24 @@ import {
 import { HalleyError } from '../errors.ts'
 
 /**
- * A floor is raised above an entry whose author's clock is up to this far ahead. Entries that are further ahead are ignored, because one
- * huge sequence number would otherwise put the floor out of reach for all guests.
+ * A floor is raised above an entry whose author's clock is up to this far ahead. Entries that are
+ * further ahead are ignored, because one huge sequence number would otherwise put the floor out of
+ * reach for all guests.
  */
 const AHEAD_MS = 86_400_000
 
-/** Each list of the history keeps this many users, the latest ones, so that it leaves room for the rules themselves. */
+/**
+ * Each list of the history keeps this many users, the latest ones, so that it leaves room for the
+ * rules themselves.
+ */
 const USERS = 200
 
 /** The size of a user's id in a JSON array, with its quotes and its comma. */
 const BAN_BYTES = 46
 
-/** The settings that `share` changes. One that is left out stays as it is, and `null` clears one. */
+/**
+ * The settings that `share` changes. One that is left out stays as it is, and `null` clears one.
+ */
 export type RuleChanges = { readonly [Name in keyof Rules]?: Rules[Name] | null | undefined }
 
 /** The rules of these entries, with the caller's changes. @throws HalleyError REQUEST_INVALID */
@@ -73,9 +82,10 @@ function areRules({ guestBytes = 0, ...others }: Rules): boolean {
 }
 
 /**
- * The rules to sign next. A key has room for more guests than its rules have for bans. If the bans do not fit, these rules keep as many as
- * they can: first the bans of writers, then those of users who still have entries, and then those at the end of the list. The caller signs
- * further rules until `isComplete`, which means that the entries of all banned users have been removed.
+ * The rules to sign next. A key has room for more guests than its rules have for bans. If the bans
+ * do not fit, these rules keep as many as they can: first the bans of writers, then those of users
+ * who still have entries, and then those at the end of the list. The caller signs further rules
+ * until `isComplete`, which means that the entries of all banned users have been removed.
  *
  * @param seq the sequence number of the new rules
  * @param entries the current entries of the key
@@ -104,7 +114,8 @@ export function nextRules(
       seq,
       entries
     )
-    // A reader may miss these rules, and would then take the removed entries for a rollback. Marking the validator as changed explains them.
+    // A reader may miss these rules, and would then take the removed entries for a rollback.
+    // Marking the validator as changed explains them.
     const rules = { ...rest, history: { ...history, validator: seq } }
     if (excessOf(rules) <= 0) return { rules, isComplete: !users.slice(0, -count).some(needsBan) }
     count -= Math.ceil(excessOf(rules) / BAN_BYTES)
@@ -119,8 +130,9 @@ function excessOf(rules: SignedRules): number {
 }
 
 /**
- * Adds the history to new rules. If they take a right from a user, or from all guests, they record a floor that covers all entries written
- * with that right. If they grant the right again, they raise the floor once more, to cover entries that were in flight when it was taken.
+ * Adds the history to new rules. If they take a right from a user, or from all guests, they record
+ * a floor that covers all entries written with that right. If they grant the right again, they
+ * raise the floor once more, to cover entries that were in flight when it was taken.
  *
  * @param seq the sequence number of the new rules
  * @param entries the current entries of the key
@@ -140,8 +152,9 @@ function withHistory(
   const revoked = without(before.writers, rules.writers)
   const restored = without(rules.writers, before.writers).filter((user) => user in writers)
   for (const user of [...revoked, ...restored]) writers[user] = floorOf(user, writers[user])
-  // While a user is banned, all their entries are void, so the floor is set when the ban is lifted. It is needed at once only if the user
-  // has entries that are dated ahead, because those will be gone by then.
+  // While a user is banned, all their entries are void, so the floor is set when the ban is lifted.
+  // It is needed at once only if the user has entries that are dated ahead, because those will be
+  // gone by then.
   const ahead = without(rules.banned, before.banned).filter((user) => floorOf(user) > seq)
   for (const user of [...ahead, ...without(before.banned, rules.banned)])
     banned[user] = floorOf(user, banned[user])

@@ -1,4 +1,5 @@
-// Where the entries of owned keys come from: a gateway, or a node in the same program (`node.owned` of the library).
+// Where the entries of owned keys come from: a gateway, or a node in the same program (`node.owned`
+// of the library).
 import type { SignedEntry } from '@halley/model/entries'
 import { Caller } from '../caller.ts'
 import type { HttpRequest, Transport } from '../connection.ts'

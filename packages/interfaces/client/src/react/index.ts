@@ -1,4 +1,5 @@
-// halley-dht/react: hooks for a watched method, a query, a run, a room and the user (docs/build/pages.md).
+// halley-dht/react: hooks for a watched method, a query, a run, a room and the user
+// (docs/build/pages.md).
 'use client'
 import { type AnyClass, ORIGIN, type Origin, type Watched } from '@halley/aso/remote'
 import type { EventsOf, RoomHandle, RoomOptions } from '@halley/aso/room'
@@ -23,7 +24,10 @@ type Skipped = false | null | undefined
 
 const IDLE = { isLoading: false } as const
 
-/** The result of a method, which follows each change: `useWatch(client.object<Board>('board', id).cards, { limit: 30 })`. */
+/**
+ * The result of a method, which follows each change: `useWatch(client.object<Board>('board',
+ * id).cards, { limit: 30 })`.
+ */
 export function useWatch<Args extends unknown[], T>(
   method: Watchable<Args, T> | Skipped,
   ...args: Args
@@ -34,7 +38,10 @@ export function useWatch<Args extends unknown[], T>(
 /** `useWatch` for a query function: `useQuery(client.queries<typeof Lot>('lot').endingSoon)`. */
 export const useQuery = useWatch
 
-/** All parameters but the last, which is the cursor. Optional ones have to be given too, or the cursor would take their place. */
+/**
+ * All parameters but the last, which is the cursor. Optional ones have to be given too, or the
+ * cursor would take their place.
+ */
 type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [
   ...infer Leading,
   [infer Cursor]
@@ -56,8 +63,9 @@ const NO_PAGES = {
 const LOADING_PAGES = { ...NO_PAGES, isLoading: true } as const
 
 /**
- * A live list that grows page by page, and has each item once: `usePaginatedQuery(issues.ofTeam, team)`. The query function takes
- * `after?: string` as its last parameter, passes it to `query`, and returns the page.
+ * A live list that grows page by page, and has each item once:
+ * `usePaginatedQuery(issues.ofTeam, team)`. The query function takes `after?: string` as its last
+ * parameter, passes it to `query`, and returns the page.
  */
 export function usePaginatedQuery<Args extends unknown[], Item extends Identified>(
   method: Watchable<Args, Page<Item>> | Skipped,
@@ -66,7 +74,10 @@ export function usePaginatedQuery<Args extends unknown[], Item extends Identifie
   return useShared(method ? pagesOf(method, args) : undefined, method ? LOADING_PAGES : NO_PAGES)
 }
 
-/** The status of a run: `useRun(client.workflow<typeof fulfil>('fulfil', id))`. A run that has not started has neither a value nor an error. */
+/**
+ * The status of a run: `useRun(client.workflow<typeof fulfil>('fulfil', id))`. A run that has not
+ * started has neither a value nor an error.
+ */
 export function useRun<W extends Workflow, Progress = unknown>(
   run: Run<W> | Skipped
 ): Live<RunStatus<Awaited<ReturnType<W>>, Progress>> {
@@ -102,8 +113,8 @@ const JOINING = { status: 'joining', error: undefined, id: undefined, peers: [] 
 const OUTSIDE = { ...JOINING, status: 'left' } as const
 
 /**
- * Joins a room for as long as the component is mounted, and keeps trying after a refusal. Components that name the same room and `args`
- * share one connection.
+ * Joins a room for as long as the component is mounted, and keeps trying after a refusal.
+ * Components that name the same room and `args` share one connection.
  */
 export function useRoom<T = AnyClass>(
   client: Client,
@@ -112,7 +123,8 @@ export function useRoom<T = AnyClass>(
   { on = {}, onMissed, ...options }: UseRoomOptions<T> = {}
 ): LiveRoom<T> {
   const key = keyOf(['room', name, id || ''], options.args ?? [])
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room, and `presence` is only the first value
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room, and
+  // `presence` is only the first value
   const subscription = useMemo(() => {
     if (!id) return undefined
     const start = joining(() => client.room<T>(name, id, { ...options, keepTrying: true }))

@@ -1,5 +1,6 @@
-// Keeps the value of a React hook current. A loop over a watch ends at an error such as CLASS_UNKNOWN, but a component stays on the screen until
-// a deploy fixes that. So the hook's source is run again after every error. The value is dropped when its user signs out.
+// Keeps the value of a React hook current. A loop over a watch ends at an error such as
+// CLASS_UNKNOWN, but a component stays on the screen until a deploy fixes that. So the hook's
+// source is run again after every error. The value is dropped when its user signs out.
 import { hasSignedOut, JWTS, type Jwts } from '../jwt.ts'
 import { pauseAfter } from '../recovery.ts'
 import type { Subscription } from './shared.ts'
@@ -7,9 +8,15 @@ import type { Subscription } from './shared.ts'
 export type LiveError = Error & { readonly code?: string }
 
 export interface Live<T> {
-  /** The latest result. It stays while there is an error, but not after its user has signed out, or if the method has thrown after it read other instances. */
+  /**
+   * The latest result. It stays while there is an error, but not after its user has signed out, or
+   * if the method has thrown after it read other instances.
+   */
   readonly value?: T
-  /** The result of a query function may miss instances, because of a deploy. The complete one follows. */
+  /**
+   * The result of a query function may miss instances, because of a deploy. The complete one
+   * follows.
+   */
   readonly isProvisional?: true
   /** What the method has thrown, or why it cannot be reached. The hook keeps trying. */
   readonly error?: LiveError
@@ -32,7 +39,10 @@ export interface Source<T> {
   readonly followsUser: boolean
 }
 
-/** Returns the `start` function of a subscription (shared.ts) that keeps running `source`. @param client its JWTs, if any, tell when the user changes */
+/**
+ * Returns the `start` function of a subscription (shared.ts) that keeps running `source`.
+ * @param client its JWTs, if any, tell when the user changes
+ */
 export function keepLive<T>(client: object, source: Source<T>): Subscription<Live<T>>['start'] {
   const jwts: Jwts | undefined = Reflect.get(client, JWTS)
   return (show) => {

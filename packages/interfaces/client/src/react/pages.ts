@@ -1,11 +1,15 @@
-// A list that consists of live pages of a query function, for `usePaginatedQuery`. Each page is a watch.
+// A list that consists of live pages of a query function, for `usePaginatedQuery`. Each page is a
+// watch.
 //
-// 1. No gaps and no overlaps. After its first result, a page is watched with both its borders, as the cursor `after.until`. The next page
-//    begins at that `until` (ordered/classes/src/classes/index-cursors.ts). A page that outgrows the function's limit returns an earlier
-//    `next`, and is split there. A page that loses its last item is joined with its neighbour.
-// 2. Moves. The watches report one by one, so an item that moves to another page is for a moment on both, or on neither. So if the number
-//    of items with some id changes, that id is "doubted": it is shown as it was, until the watches agree again or a fresh read of all
-//    pages confirms the change.
+// 1. No gaps and no overlaps. After its first result, a page is watched with both its borders, as
+//    the cursor `after.until`. The next page begins at that `until`
+//    (ordered/classes/src/classes/index-cursors.ts). A page that outgrows the function's limit
+//    returns an earlier `next`, and is split there. A page that loses its last item is joined with
+//    its neighbour.
+// 2. Moves. The watches report one by one, so an item that moves to another page is for a moment on
+//    both, or on neither. So if the number of items with some id changes, that id is "doubted": it
+//    is shown as it was, until the watches agree again or a fresh read of all pages confirms the
+//    change.
 import { HalleyError } from '../errors.ts'
 import type { Live, LiveError } from './live.ts'
 import type { Started } from './shared.ts'
@@ -23,7 +27,10 @@ export interface Identified {
 }
 
 export interface LivePages<Item> extends Pick<Live<unknown>, 'isProvisional'> {
-  /** The items of all pages that are loaded. They stay while the nodes cannot be reached, but not if the function throws. */
+  /**
+   * The items of all pages that are loaded. They stay while the nodes cannot be reached, but not if
+   * the function throws.
+   */
   readonly items: readonly Item[]
   /** What the function has thrown, or why it cannot be reached. The hook keeps trying. */
   readonly error?: LiveError
@@ -68,7 +75,10 @@ interface Watched<Item> extends Part<Item> {
   readonly watch: Watch
 }
 
-/** If a page is still too full after this many splits, the list ends there, so that a flood of new items is not loaded unasked. */
+/**
+ * If a page is still too full after this many splits, the list ends there, so that a flood of new
+ * items is not loaded unasked.
+ */
 const MAX_SPLITS = 20
 
 /** How long to wait for the watches to agree, before all pages are read afresh. */
@@ -178,7 +188,8 @@ export class PagedList<Item extends Identified> {
     }
 
     Object.assign(part, { items, splits: 0, isJoined: false, hasNext: Boolean(page.next) })
-    // Only a page that has become empty is joined. One that has always been empty may have reached the scan limit of its filter.
+    // Only a page that has become empty is joined. One that has always been empty may have reached
+    // the scan limit of its filter.
     if (items.length > 0 || before.length === 0) return
     const from = Math.max(0, at - 1)
     const [first, second] = this.#parts.slice(from)
@@ -191,7 +202,10 @@ export class PagedList<Item extends Identified> {
     this.#replace(from, 2, { ...joined, splits: 0, isJoined: true })
   }
 
-  /** Restarts the list from its first page. Its cursors belong to another query by now: the user has changed, or a deploy has changed the index. */
+  /**
+   * Restarts the list from its first page. Its cursors belong to another query by now: the user has
+   * changed, or a deploy has changed the index.
+   */
   #beginAgain(): void {
     if (this.#restart !== undefined) return
     this.#restart = setTimeout(() => {
@@ -203,7 +217,10 @@ export class PagedList<Item extends Identified> {
 
   // ── moves ──
 
-  /** Shows the current list. @param isConfirmed whether a fresh read has confirmed that an id has this many items */
+  /**
+   * Shows the current list.
+   * @param isConfirmed whether a fresh read has confirmed that an id has this many items
+   */
   #publish(isConfirmed: (id: string, count: number) => boolean = () => false): void {
     const parts = this.#parts
     const errors = parts.flatMap(({ error }) => error ?? [])
@@ -243,7 +260,8 @@ export class PagedList<Item extends Identified> {
       if (asked.size === 0) break
       const counts = await Promise.all(this.#parts.map((part) => this.#read(part))).then(
         (pages) => countsOf(pages.flat()),
-        // The watches report the error. Nothing must stay on the screen only because it cannot be checked.
+        // The watches report the error. Nothing must stay on the screen only because it cannot be
+        // checked.
         () => undefined
       )
       if (this.#parts.length === 0) break
@@ -263,7 +281,10 @@ export class PagedList<Item extends Identified> {
     return [...page.items, ...(await this.#read({ after: cut, until }, splits + 1))]
   }
 
-  /** Reads a page through a new watch. Its first result is as fresh as that of a call, but all who watch the page at a node share its cost. */
+  /**
+   * Reads a page through a new watch. Its first result is as fresh as that of a call, but all who
+   * watch the page at a node share its cost.
+   */
   #fresh(cursor: string): Promise<Page<Item>> {
     return new Promise((resolve, reject) => {
       const read = this.#source(cursor, ({ value, error }) => {
@@ -288,7 +309,10 @@ function countsOf(items: readonly Identified[]): Map<string, number> {
   return counts
 }
 
-/** `items`, with those that have one of `ids` taken from `former` instead, each behind its former predecessor. */
+/**
+ * `items`, with those that have one of `ids` taken from `former` instead, each behind its former
+ * predecessor.
+ */
 function withFormer<Item extends Identified>(
   items: readonly Item[],
   former: readonly Item[],

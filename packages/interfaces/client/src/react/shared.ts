@@ -1,12 +1,16 @@
-// Lets React components share subscriptions. Equal hooks use one watch or room connection, which outlives its last component for a moment. Strict
-// mode mounts each component twice, and a page that replaces another may need the same room. Neither should look like leaving the room.
+// Lets React components share subscriptions. Equal hooks use one watch or room connection, which
+// outlives its last component for a moment. Strict mode mounts each component twice, and a page
+// that replaces another may need the same room. Neither should look like leaving the room.
 import { useCallback, useSyncExternalStore } from 'react'
 
 export interface Subscription<State, Handle = unknown> {
   /** Equal subscriptions have the same client and key. */
   readonly client: object
   readonly key: string
-  /** Subscriptions with the same seat, such as one room with other arguments, compete. One that has no components left is stopped before another starts. */
+  /**
+   * Subscriptions with the same seat, such as one room with other arguments, compete. One that has
+   * no components left is stopped before another starts.
+   */
   readonly seat?: string
   /** @param show is given each new state */
   start(show: (state: State) => void): Started<Handle>
@@ -31,7 +35,10 @@ const LINGER_MS = 200
 
 const running = new WeakMap<object, Map<string, Running>>()
 
-/** Starts the subscription if need be. Rendering must not call this, because React may discard a render, or run it on a server. */
+/**
+ * Starts the subscription if need be. Rendering must not call this, because React may discard a
+ * render, or run it on a server.
+ */
 function open<State>({ client, key, seat, start }: Subscription<State>): Running {
   const all = running.get(client) ?? new Map<string, Running>()
   running.set(client, all)
@@ -62,20 +69,24 @@ function open<State>({ client, key, seat, start }: Subscription<State>): Running
 }
 
 /**
- * The subscription's handle, such as its room. It starts the subscription if need be: an effect or an event handler may run before the component
- * subscribes.
+ * The subscription's handle, such as its room. It starts the subscription if need be: an effect or
+ * an event handler may run before the component subscribes.
  */
 export function handleOf<State, Handle>(subscription: Subscription<State, Handle>): Handle {
   return open(subscription).handle as Handle
 }
 
-/** @param initial the state on a server, during hydration, and until the first one arrives. It has to be the same object each time */
+/**
+ * @param initial the state on a server, during hydration, and until the first one arrives. It has
+ *   to be the same object each time
+ */
 export function useShared<State>(
   subscription: Subscription<State> | undefined,
   initial: State
 ): State {
   const { client, key } = subscription ?? {}
-  // biome-ignore lint/correctness/useExhaustiveDependencies: subscriptions with the same client and key are interchangeable
+  // biome-ignore lint/correctness/useExhaustiveDependencies: subscriptions with the same client and
+  // key are interchangeable
   const subscribe = useCallback(
     (listener: () => void) => {
       const shared = subscription && open(subscription)

@@ -1,5 +1,6 @@
-// `halley-dht/steps`: lets a workflow call functions in the author's own process (docs/build/workflows.md). This file becomes part of the
-// workflow's bundle. Each attempt is a `fetch`, so the node records it, signs it, and repeats it while no response comes.
+// `halley-dht/steps`: lets a workflow call functions in the author's own process
+// (docs/build/workflows.md). This file becomes part of the workflow's bundle. Each attempt is a
+// `fetch`, so the node records it, signs it, and repeats it while no response comes.
 import { Refusal } from '@halley/aso'
 import { StepError } from './errors.ts'
 import { pack, type StepAnswer, type StepCall, type StepFailure, unpack } from './protocol.ts'
@@ -9,7 +10,9 @@ export { StepError }
 export interface StepsOptions {
   /** How often a step is attempted before it fails. Default: 5. */
   readonly attempts?: number
-  /** How long one attempt may take. Default: 120,000, which is longer than a node tries to connect. */
+  /**
+   * How long one attempt may take. Default: 120,000, which is longer than a node tries to connect.
+   */
   readonly timeoutMs?: number
 }
 
@@ -27,7 +30,8 @@ interface Server extends Required<StepsOptions> {
 }
 
 /**
- * The workflow engine (sandbox/src/guest/workflows/main.js). That of a stored run may lack `uninterrupted`.
+ * The workflow engine (sandbox/src/guest/workflows/main.js). That of a stored run may lack
+ * `uninterrupted`.
  */
 interface Engine {
   uninterrupted?<T>(key: string, task: () => Promise<T>): Promise<T>

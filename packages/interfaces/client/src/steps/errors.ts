@@ -1,4 +1,5 @@
-// The errors of steps that a workflow runs in the author's own process (caller.ts). An error that a step throws as a `Refusal` is not among them.
+// The errors of steps that a workflow runs in the author's own process (caller.ts). An error that a
+// step throws as a `Refusal` is not among them.
 
 /** docs/reference/errors.md is generated from this table. */
 export const STEP_ERRORS = {
@@ -20,7 +21,9 @@ export const STEP_ERRORS = {
   }
 } as const
 
-/** A step has failed without a `Refusal`. One of its attempts may have taken effect all the same. */
+/**
+ * A step has failed without a `Refusal`. One of its attempts may have taken effect all the same.
+ */
 export class StepError extends Error {
   /** The name of the error's class. */
   override name = 'StepError'

@@ -1,7 +1,9 @@
-// What a workflow (caller.ts) and its server of steps (server.ts) say to each other: one POST with JSON for each attempt. All of a call is
-// in the body, because the node's signature covers neither the path nor other headers.
+// What a workflow (caller.ts) and its server of steps (server.ts) say to each other: one POST with
+// JSON for each attempt. All of a call is in the body, because the node's signature covers neither
+// the path nor other headers.
 //
-// Deployed workflows keep their copy of this file, and servers get newer ones. So fields may be added, but never changed.
+// Deployed workflows keep their copy of this file, and servers get newer ones. So fields may be
+// added, but never changed.
 import { fromJson, toJson } from '../values.ts'
 
 /** The limit of `fetch`, in both directions. */
@@ -20,7 +22,10 @@ export interface StepCall {
 }
 
 export interface StepFailure {
-  /** `refused` by the function, or `rejected` by the server. Both are final. Another attempt may help if the function `threw`. */
+  /**
+   * `refused` by the function, or `rejected` by the server. Both are final. Another attempt may
+   * help if the function `threw`.
+   */
   readonly outcome: 'refused' | 'rejected' | 'threw'
   readonly code: string
   readonly message: string

@@ -1,5 +1,6 @@
-// `halley-dht/steps/server`: runs the steps of workflows in the author's own process (docs/build/workflows.md). It checks each request as
-// Standard Webhooks prescribes, calls the function, and keeps nothing: the workflow (caller.ts) does the retrying.
+// `halley-dht/steps/server`: runs the steps of workflows in the author's own process
+// (docs/build/workflows.md). It checks each request as Standard Webhooks prescribes, calls the
+// function, and keeps nothing: the workflow (caller.ts) does the retrying.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { createHmac, timingSafeEqual } from 'node:crypto'
@@ -10,9 +11,15 @@ import { unknownOption } from '@halley/model/spelling'
 import { BODY_BYTES, pack, type StepAnswer, type StepCall, unpack } from './protocol.ts'
 
 export interface ServeStepsOptions {
-  /** The `secret` of the nodes' destination. While you replace it, give a list. A missing one throws, so `process.env.NAME` will do. */
+  /**
+   * The `secret` of the nodes' destination. While you replace it, give a list. A missing one
+   * throws, so `process.env.NAME` will do.
+   */
   readonly secret: string | readonly string[] | undefined
-  /** Gets each error of a function that is no `Refusal`, and each request that is rejected. Default: prints it with `console.error`. */
+  /**
+   * Gets each error of a function that is no `Refusal`, and each request that is rejected. Default:
+   * prints it with `console.error`.
+   */
   readonly onError?: (error: unknown) => void
 }
 
@@ -33,7 +40,10 @@ interface Reply {
   readonly text: string
 }
 
-/** How far a request's timestamp may be from this machine's clock. A recorded request is useless after that. */
+/**
+ * How far a request's timestamp may be from this machine's clock. A recorded request is useless
+ * after that.
+ */
 const TOLERANCE_SECONDS = 300
 
 const MESSAGE_CHARACTERS = 2_048
@@ -41,7 +51,10 @@ const HEADERS = { 'content-type': 'application/json' }
 
 const keys = new AsyncLocalStorage<string>()
 
-/** The key of the step that is running: a UUID that is the same in all its attempts. Store it with the step's changes. */
+/**
+ * The key of the step that is running: a UUID that is the same in all its attempts. Store it with
+ * the step's changes.
+ */
 export function stepKey(): string {
   const key = keys.getStore()
   if (key === undefined)
@@ -198,7 +211,8 @@ function failureOf(error: unknown): { readonly status: number; readonly answer: 
   }
   if (error instanceof Rejection)
     return { status: error.status, answer: { outcome: 'rejected', ...told } }
-  // A `Refusal` is recognised by its name, because importing the class would load the compiler of objects.
+  // A `Refusal` is recognised by its name, because importing the class would load the compiler of
+  // objects.
   const isRefusal = name === 'Refusal' && /^[A-Z][A-Z0-9_]{0,63}$/.test(told.code)
   return isRefusal
     ? { status: 422, answer: { outcome: 'refused', ...told } }

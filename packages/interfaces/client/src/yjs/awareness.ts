@@ -1,5 +1,5 @@
-// Carries Yjs's awareness (the cursors and names of a document's users) as the presence of a room. The room knows who is there, so a cursor
-// disappears when its connection does.
+// Carries Yjs's awareness (the cursors and names of a document's users) as the presence of a room.
+// The room knows who is there, so a cursor disappears when its connection does.
 import type { Peer } from '@halley/aso/room'
 import {
   type Awareness,
@@ -9,7 +9,10 @@ import {
 } from 'y-protocols/awareness'
 import type { AwarenessPresence } from './protocol.ts'
 
-/** This client's awareness as a presence. The state goes through JSON, as in y-protocols, because editors put instances of classes into it. */
+/**
+ * This client's awareness as a presence. The state goes through JSON, as in y-protocols, because
+ * editors put instances of classes into it.
+ */
 export function presenceOf(awareness: Awareness): AwarenessPresence {
   const { clientID: client, meta } = awareness
   const state = JSON.parse(JSON.stringify(awareness.getLocalState()))
@@ -27,7 +30,10 @@ export class RemoteStates {
     this.#origin = origin
   }
 
-  /** Makes the awareness show these peers. A client that has joined again is listed twice until its old connection has ended. */
+  /**
+   * Makes the awareness show these peers. A client that has joined again is listed twice until its
+   * old connection has ended.
+   */
   show(peers: readonly Peer[]): void {
     const awareness = this.#awareness
     const latest = new Map<number, AwarenessPresence>()
@@ -48,7 +54,8 @@ export class RemoteStates {
 }
 
 function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
-  // The clock is raised by one, because that of a new awareness is 0, and Yjs ignores a state with that clock.
+  // The clock is raised by one, because that of a new awareness is 0, and Yjs ignores a state with
+  // that clock.
   const meta = new Map(
     presences.map(({ client, clock }) => [client, { clock: clock + 1, lastUpdated: 0 }])
   )

@@ -1,7 +1,10 @@
-// `halley-dht/yjs/object`: the base class of a Yjs document (docs/build/yjs.md). It is a room whose methods serve provider.ts, and log.ts
-// stores it. The methods need a connection, so a subclass's `onJoin` alone decides who may read.
-// The document is a log of Yjs updates, and `head` is the key of its last entry. Compaction replaces entries by a snapshot. To drop the history of a map key
-// that is often overwritten, a snapshot may "copy" its value into a new Yjs item (overwritten.ts). `copied` is the key of the last such snapshot.
+// `halley-dht/yjs/object`: the base class of a Yjs document (docs/build/yjs.md). It is a room whose
+// methods serve provider.ts, and log.ts stores it. The methods need a connection, so a subclass's
+// `onJoin` alone decides who may read.
+// The document is a log of Yjs updates, and `head` is the key of its last entry. Compaction
+// replaces entries by a snapshot. To drop the history of a map key that is often overwritten, a
+// snapshot may "copy" its value into a new Yjs item (overwritten.ts). `copied` is the key of the
+// last such snapshot.
 import { type Connection, Refusal, Room, type Tick } from '@halley/aso'
 import * as Y from 'yjs'
 import {
@@ -22,7 +25,10 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
 > {
   #yjs: LogState = emptyLog()
 
-  /** Whether this connection may change the document. It is asked for each update, and every second. Default: all who have joined may. */
+  /**
+   * Whether this connection may change the document. It is asked for each update, and every second.
+   * Default: all who have joined may.
+   */
   protected canWrite(_connection: Connection): boolean | Promise<boolean> {
     return true
   }
@@ -35,11 +41,15 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     return this.#yjs.bytes
   }
 
-  /** Builds a copy of the document, which takes time in proportion to its size. @throws Refusal DOCUMENT_TOO_LARGE */
+  /**
+   * Builds a copy of the document, which takes time in proportion to its size.
+   * @throws Refusal DOCUMENT_TOO_LARGE
+   */
   protected loadDocument(): Y.Doc {
     const doc = new Log(this.#yjs).document()
-    // A subclass may cache the document, and apply to it what `onEdit` gets. Those updates may build on values that a later snapshot has copied
-    // (overwritten.ts), so the cached document gets each such snapshot too.
+    // A subclass may cache the document, and apply to it what `onEdit` gets. Those updates may
+    // build on values that a later snapshot has copied (overwritten.ts), so the cached document
+    // gets each such snapshot too.
     let { copied } = this.#yjs
     doc.on('beforeAllTransactions', () => {
       if (copied === this.#yjs.copied) return
@@ -49,7 +59,10 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     return doc
   }
 
-  /** Stores and broadcasts what `change` does to the document. @throws Refusal DOCUMENT_TOO_LARGE */
+  /**
+   * Stores and broadcasts what `change` does to the document.
+   * @throws Refusal DOCUMENT_TOO_LARGE
+   */
   protected editDocument(change: (doc: Y.Doc) => void): void {
     const doc = this.loadDocument()
     const updates: Uint8Array[] = []
@@ -124,7 +137,10 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     return connection
   }
 
-  /** Calls `canWrite` for a read. An error counts as false, so that it keeps nobody from reading. The client gets that error when it sends an update. */
+  /**
+   * Calls `canWrite` for a read. An error counts as false, so that it keeps nobody from reading.
+   * The client gets that error when it sends an update.
+   */
   #mayWrite(connection: Connection): boolean | Promise<boolean> {
     try {
       const result = this.canWrite(connection)
@@ -144,14 +160,17 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
 }
 
 /**
- * Continues with a result that may be a promise. Unlike `await`, it keeps a method synchronous if it can, for subclasses that call the method.
- * The node awaits a promise that a method returns.
+ * Continues with a result that may be a promise. Unlike `await`, it keeps a method synchronous if
+ * it can, for subclasses that call the method. The node awaits a promise that a method returns.
  */
 function whenSettled<T>(result: boolean | Promise<boolean>, next: (result: boolean) => T): T {
   return result instanceof Promise ? (result.then(next) as T) : next(result)
 }
 
-/** Checks an argument. The installed package is JavaScript, so a deploy generates no checks from the types of its methods. */
+/**
+ * Checks an argument. The installed package is JavaScript, so a deploy generates no checks from the
+ * types of its methods.
+ */
 function bytesIn(argument: unknown): Uint8Array {
   if (argument instanceof Uint8Array) return argument
   throw new Refusal('UPDATE_INVALID', 'an update is a Uint8Array')

@@ -1,14 +1,18 @@
-// Keeps the updates of a Yjs document as a log in rows (stored.ts), and compacts it. It runs in the sandbox.
+// Keeps the updates of a Yjs document as a log in rows (stored.ts), and compacts it. It runs in the
+// sandbox.
 //
-// Appending reads nothing but the update, so it costs the same in a document of any size. A timer compacts in one of two ways:
+// Appending reads nothing but the update, so it costs the same in a document of any size. A timer
+// compacts in one of two ways:
 //
-//   snapshot   builds the Y.Doc, which drops deleted content, and replaces all entries with its state. That costs in proportion to the
-//              document, so it waits until a fixed share has been added or deleted. A log that one event cannot read takes several
-//              ticks (rebuild.ts). Further ticks remove the replaced entries.
+//   snapshot   builds the Y.Doc, which drops deleted content, and replaces all entries with its
+//              state. That costs in proportion to the document, so it waits until a fixed share has
+//              been added or deleted. A log that one event cannot read takes several ticks
+//              (rebuild.ts). Further ticks remove the replaced entries.
 //   merge      replaces the newest entries with one. That costs in proportion to these entries.
 //
-// The result has the key of the last entry that it replaces, so a client that reads on from any position misses nothing. The exception is a
-// snapshot that has copied the values of often-written map keys (overwritten.ts). Clients have to receive it, so it gets a new key.
+// The result has the key of the last entry that it replaces, so a client that reads on from any
+// position misses nothing. The exception is a snapshot that has copied the values of often-written
+// map keys (overwritten.ts). Clients have to receive it, so it gets a new key.
 import { comet, Refusal } from '@halley/aso'
 import * as Y from 'yjs'
 import { copyValues } from './overwritten.ts'
@@ -39,32 +43,44 @@ import {
 export interface LogState {
   /** The key of the last entry. */
   head: string
-  /** The bytes and the structs (Yjs's units of content) of all entries. Each struct becomes an object when the document is built. */
+  /**
+   * The bytes and the structs (Yjs's units of content) of all entries. Each struct becomes an
+   * object when the document is built.
+   */
   bytes: number
   structs: number
   rows: number
   snapshotBytes: number
-  /** The characters and values that were deleted since the last snapshot. A stored log may lack it. */
+  /**
+   * The characters and values that were deleted since the last snapshot. A stored log may lack it.
+   */
   deleted?: number
   /** The entries after this key have not been compacted, and `fresh` counts them. */
   compacted: string
   fresh: number
   isDue: boolean
-  /** The key of a snapshot, while the entries that it has replaced are yet to be removed. The counts above leave those entries out. */
+  /**
+   * The key of a snapshot, while the entries that it has replaced are yet to be removed. The counts
+   * above leave those entries out.
+   */
   start?: string
   /** The key of the last snapshot that has copied values. */
   copied?: string
   /**
-   * Copies may have client ids of 32 bits. Absent if the document may have reached the provider of a stored
-   * page that recognises a copy only by a longer id.
+   * Copies may have client ids of 32 bits. Absent if the document may have reached the provider of
+   * a stored page that recognises a copy only by a longer id.
    */
   hasShortIds?: true
-  /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */
+  /**
+   * A snapshot that takes several ticks, and the value of `compacted` for which its positions hold.
+   */
   rebuild?: RebuildState & { readonly compacted: string }
 }
 
-// On these timers, document.ts calls `compact`, `skipSnapshot`, `requestSnapshot` and `sweepUploads`, in this order. `#schedule` sets the first two
-// together, and marks that with `isDue`. A compaction that succeeds clears the fallback, which therefore fires only if none has succeeded for a minute.
+// On these timers, document.ts calls `compact`, `skipSnapshot`, `requestSnapshot` and
+// `sweepUploads`, in this order. `#schedule` sets the first two together, and marks that with
+// `isDue`. A compaction that succeeds clears the fallback, which therefore fires only if none has
+// succeeded for a minute.
 export const COMPACT_TIMER = 'yjs-compact'
 export const FALLBACK_TIMER = 'yjs-fallback'
 export const DELETIONS_TIMER = 'yjs-deletions'
@@ -75,13 +91,22 @@ const PAGE_ROWS = 100
 /** The log is compacted after this many updates. */
 const FRESH = 200
 
-/** A log with more rows takes several ticks for a snapshot, because their keys would use too much of what an event may read. */
+/**
+ * A log with more rows takes several ticks for a snapshot, because their keys would use too much of
+ * what an event may read.
+ */
 const SNAPSHOT_ROWS = 2_000
 
-/** A snapshot is due when the log has this many times the bytes of the last one. A deleted character counts as an added one. */
+/**
+ * A snapshot is due when the log has this many times the bytes of the last one. A deleted character
+ * counts as an added one.
+ */
 const GROWTH = 1.25
 
-/** The delay of the snapshot that follows a deletion, which may have freed something as large as a picture. It grows with the snapshot's cost. */
+/**
+ * The delay of the snapshot that follows a deletion, which may have freed something as large as a
+ * picture. It grows with the snapshot's cost.
+ */
 const DELETIONS_MS = { least: 10_000, perStruct: 20, perByte: 0.1 }
 
 /** An upload without a new part for this long has been abandoned. */
@@ -113,7 +138,10 @@ export class Log {
     return entryOf(this.#add(stored, measured), stored, update)
   }
 
-  /** Keeps a part until `finish`. The parts arrive in order. @throws Refusal UPDATE_INVALID, UPDATE_TOO_LARGE, UPLOAD_UNKNOWN */
+  /**
+   * Keeps a part until `finish`. The parts arrive in order.
+   * @throws Refusal UPDATE_INVALID, UPDATE_TOO_LARGE, UPLOAD_UNKNOWN
+   */
   upload(id: string, index: number, part: Uint8Array): void {
     if (!/^[0-9a-f]{32}$/.test(id) || part.length === 0 || part.length > PART_BYTES)
       throw new Refusal(
@@ -137,7 +165,8 @@ export class Log {
 
   /**
    * Appends an upload. One that is too large for an event to read is stored unchecked.
-   * @param check is called with the whole update. If it is given, an upload that is too large to read is refused
+   * @param check is called with the whole update. If it is given, an upload that is too large to
+   *   read is refused
    * @throws Refusal UPDATE_INVALID, UPDATE_TOO_LARGE, UPLOAD_UNKNOWN
    */
   finish(id: string, check: ((update: Uint8Array) => void) | undefined): Entry {
@@ -206,7 +235,10 @@ export class Log {
     return entry
   }
 
-  /** Gives up a snapshot until the log has changed again. A tick that exceeds a limit or fails `checkContent` would otherwise be repeated forever. */
+  /**
+   * Gives up a snapshot until the log has changed again. A tick that exceeds a limit or fails
+   * `checkContent` would otherwise be repeated forever.
+   */
   skipSnapshot(): void {
     comet.clearTimer(COMPACT_TIMER)
     this.#endSnapshot()
@@ -218,14 +250,18 @@ export class Log {
     this.#schedule()
   }
 
-  /** A stored log without `deleted` may be long and lack a snapshot, so it gets one when it is first used. */
+  /**
+   * A stored log without `deleted` may be long and lack a snapshot, so it gets one when it is first
+   * used.
+   */
   upgrade(): void {
     if (this.#state.deleted === undefined) this.requestSnapshot()
   }
 
   /**
-   * Removes abandoned uploads: one tick marks all uploads as idle, and later ticks remove those that still have the mark. A tick removes only
-   * one, because it may have most of the rows that an event can delete.
+   * Removes abandoned uploads: one tick marks all uploads as idle, and later ticks remove those
+   * that still have the mark. A tick removes only one, because it may have most of the rows that an
+   * event can delete.
    */
   sweepUploads(): void {
     const pending = uploads().list({ limit: EVENT_ROWS })
@@ -279,7 +315,8 @@ export class Log {
 
   #takeSnapshot(): Entry | undefined {
     const state = this.#state
-    // After a rollback, a class without rebuilds may have compacted the entries that were being read.
+    // After a rollback, a class without rebuilds may have compacted the entries that were being
+    // read.
     if (state.rebuild?.compacted !== state.compacted) this.#dropRebuild()
     if (state.bytes <= EVENT_BYTES && state.structs <= EVENT_STRUCTS && state.rows <= SNAPSHOT_ROWS)
       return this.#replaceAll({ doc: this.document(), shortened: new Set() })
@@ -311,7 +348,9 @@ export class Log {
     return hasCopies ? entryOf(head, stored, snapshot) : undefined
   }
 
-  /** Ends a snapshot. The next one waits for further changes, whether this one has succeeded or not. */
+  /**
+   * Ends a snapshot. The next one waits for further changes, whether this one has succeeded or not.
+   */
   #endSnapshot(): void {
     const state = this.#state
     this.#dropRebuild()
@@ -339,7 +378,8 @@ export class Log {
   /** Merges runs of entries that fit into one part. Larger entries stay as they are. */
   #merge(): void {
     const state = this.#state
-    // What this event may have changed and read so far. A round reads its listing, with up to INLINE_BYTES for each entry, and loads at most one part's worth.
+    // What this event may have changed and read so far. A round reads its listing, with up to
+    // INLINE_BYTES for each entry, and loads at most one part's worth.
     let [rows, bytes] = [0, 0]
     while (state.fresh > 0 && rows <= EVENT_ROWS / 2 && bytes <= EVENT_BYTES / 3) {
       const listed = entriesAfter(state.compacted, FRESH)
@@ -393,7 +433,8 @@ function entryOf(key: string, stored: Stored, update: Uint8Array): Entry {
 }
 
 /**
- * Validates an update, and counts its structs and deletions. Stored garbage would fail in every client and each compaction. @throws Refusal UPDATE_INVALID
+ * Validates an update, and counts its structs and deletions. Stored garbage would fail in every
+ * client and each compaction. @throws Refusal UPDATE_INVALID
  */
 function measure(update: Uint8Array): Measure {
   try {

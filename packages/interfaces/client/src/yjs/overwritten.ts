@@ -1,33 +1,47 @@
-// Drops the history of `Y.Map` keys that are overwritten again and again, as the position of a shape is. The document's class does that in a
-// snapshot (log.ts). The provider in a web page (provider.ts) uses the other half of this file, to keep the page's edits.
+// Drops the history of `Y.Map` keys that are overwritten again and again, as the position of a
+// shape is. The document's class does that in a snapshot (log.ts). The provider in a web page
+// (provider.ts) uses the other half of this file, to keep the page's edits.
 //
-// Yjs keeps a tombstone for each value that a key has had, because a late edit may name any of them as its origin. They form a tree, whose
-// rightmost item is the current value. Of two siblings, the one with the higher client id stands on the right.
+// Yjs keeps a tombstone for each value that a key has had, because a late edit may name any of them
+// as its origin. They form a tree, whose rightmost item is the current value. Of two siblings, the
+// one with the higher client id stands on the right.
 //
-// A snapshot therefore *copies* the current value into a new root, under a client id above all others. In every replica the copy wins
-// against the old tree, and against whatever is added to that later. So the old tree no longer matters, and becomes a range of garbage:
+// A snapshot therefore *copies* the current value into a new root, under a client id above all
+// others. In every replica the copy wins against the old tree, and against whatever is added to
+// that later. So the old tree no longer matters, and becomes a range of garbage:
 //
 //   before    a ← b ← c ← d
 //   after     d (a tombstone, now a root)    bridge    copy of d
 //
-// This holds for the edits of any client, so all replicas agree. But an edit that was in flight loses against the copy: it is "displaced". The
-// tombstone tells a provider which item was copied, and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`). The
-// bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`). A snapshot writes bridges under one new client id (the
-// "bridger"), and copies under the next id (the "copier").
+// This holds for the edits of any client, so all replicas agree. But an edit that was in flight
+// loses against the copy: it is "displaced". The tombstone tells a provider which item was copied,
+// and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`). The
+// bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`). A snapshot writes
+// bridges under one new client id (the "bridger"), and copies under the next id (the "copier").
 //
-// A value that is itself a shared type is never copied, because edits inside it name it as their parent.
+// A value that is itself a shared type is never copied, because edits inside it name it as their
+// parent.
 import * as Y from 'yjs'
 
 /** The ids of Yjs's own clients are random, and below this. Yrs reads no larger one. */
 const SHORT_IDS = 2 ** 32
 
-/** The lowest client id of a bridger or a copier. So consecutive ids that an application has chosen itself are not mistaken for such a pair. */
+/**
+ * The lowest client id of a bridger or a copier. So consecutive ids that an application has chosen
+ * itself are not mistaken for such a pair.
+ */
 const FIRST_COPIER = 2 ** 31
 
-/** The name of a map whose keys are the ids of deleted values (`markDeletions`). All its entries are deleted too. */
+/**
+ * The name of a map whose keys are the ids of deleted values (`markDeletions`). All its entries are
+ * deleted too.
+ */
 const MARKS = 'halley:deleted'
 
-/** Values are copied once the keys with at least `items` items have `total` of them together. Most documents never get there. */
+/**
+ * Values are copied once the keys with at least `items` items have `total` of them together. Most
+ * documents never get there.
+ */
 const LONG = { items: 8, total: 5_000 }
 
 type Struct = Y.Item | Y.GC
@@ -43,7 +57,8 @@ interface History {
 /**
  * Copies the values of keys with a long history. The document can only be encoded afterwards.
  * @param shortened keys that have to be copied, because `shortenHistories` has changed them
- * @param now the time. It varies the client id, so that a document that was restored from a backup does not reuse the id of a lost snapshot
+ * @param now the time. It varies the client id, so that a document that was restored from a backup
+ *   does not reuse the id of a lost snapshot
  * @param isShort whether all providers recognize a copy whose client id has 32 bits
  * @returns whether it has copied any
  */
@@ -94,11 +109,13 @@ export function uncopyable(doc: Y.Doc, names: ReadonlySet<string>): string[] {
 }
 
 /**
- * Shortens long histories in the middle of a rebuild (rebuild.ts): drops the items that the rest of the log does not need to arrive at the same
- * values. No client may see the result before `copyValues`.
+ * Shortens long histories in the middle of a rebuild (rebuild.ts): drops the items that the rest of
+ * the log does not need to arrive at the same values. No client may see the result before
+ * `copyValues`.
  *
- * A branch that has lost never wins again, so only the path from a root to the current item matters. On it, an item stays if a later one
- * names it, and so does its child, with which that later one competes. The document can only be encoded afterwards.
+ * A branch that has lost never wins again, so only the path from a root to the current item
+ * matters. On it, an item stays if a later one names it, and so does its child, with which that
+ * later one competes. The document can only be encoded afterwards.
  *
  * @param named the items that the rest of the log names as origins
  * @param spared keys that must keep their history
@@ -134,11 +151,17 @@ export function shortenHistories(
 export interface Displaced {
   readonly item: Y.Item
   readonly copy: Y.ID
-  /** What the page has made of the key since the item that was copied. Undefined if it has left it alone. */
+  /**
+   * What the page has made of the key since the item that was copied. Undefined if it has left it
+   * alone.
+   */
   readonly edit: { readonly value: unknown } | 'deleted' | 'lost' | undefined
 }
 
-/** Applies an update of the log. To be called in a transaction, at whose end Yjs may join the displaced items with their neighbours. */
+/**
+ * Applies an update of the log. To be called in a transaction, at whose end Yjs may join the
+ * displaced items with their neighbours.
+ */
 export function applyStored(doc: Y.Doc, update: Uint8Array): Displaced[] {
   const displaced = displacedBy(doc, update)
   Y.applyUpdate(doc, update)
@@ -162,7 +185,8 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   const copies = new Map(fresh.reverse().map((copy) => [placeOf(copy), copy.id]))
   return roots.flatMap((root) => {
     const copy = copies.get(placeOf(root))
-    // A page that lacks the copied item is behind. Its own edits are concurrent with that item, so they may lose.
+    // A page that lacks the copied item is behind. Its own edits are concurrent with that item, so
+    // they may lose.
     const copied =
       copy !== undefined && has(doc, root.id) ? Y.getItem(doc.store, root.id) : undefined
     if (copy === undefined || !(copied instanceof Y.Item)) return []
@@ -174,7 +198,10 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   })
 }
 
-/** An UndoManager follows these links. Without them, it would take the copy for another user's edit, and undo nothing before it. */
+/**
+ * An UndoManager follows these links. Without them, it would take the copy for another user's edit,
+ * and undo nothing before it.
+ */
 function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
   const copied = has(doc, copy) ? Y.getItem(doc.store, copy) : undefined
   const bridge = copied instanceof Y.Item ? copied.left : null
@@ -186,8 +213,9 @@ function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
 }
 
 /**
- * Records the user's deletions in the map MARKS. A copy deletes the item before it, so a browser's database that holds both could not otherwise
- * show that the user has deleted that item too. To be called after a local transaction.
+ * Records the user's deletions in the map MARKS. A copy deletes the item before it, so a browser's
+ * database that holds both could not otherwise show that the user has deleted that item too. To be
+ * called after a local transaction.
  */
 export function markDeletions({ doc, changed }: Y.Transaction): void {
   const items = [...changed].flatMap(([map, keys]) =>
@@ -210,8 +238,9 @@ function markOf({ lastId }: Y.Item): string {
 }
 
 /**
- * The edits that came from elsewhere, such as y-indexeddb, and have lost against a copy at once. Their values are there until Yjs collects
- * the garbage of their transaction. They may be mere history, so only those count that `isMissing` confirms.
+ * The edits that came from elsewhere, such as y-indexeddb, and have lost against a copy at once.
+ * Their values are there until Yjs collects the garbage of their transaction. They may be mere
+ * history, so only those count that `isMissing` confirms.
  * @param before the state vector before they came
  */
 export function displacedIn(
@@ -239,22 +268,30 @@ export function displacedIn(
   })
 }
 
-/** Whether the copy hides the edit in the cluster too, and the user has not deleted its key since. @param stored the cluster's document */
+/**
+ * Whether the copy hides the edit in the cluster too, and the user has not deleted its key since.
+ * @param stored the cluster's document
+ */
 export function isMissing(stored: Y.Doc, { item, copy, edit }: Displaced): boolean {
   if (!has(stored, copy) || currentOf(item).deleted) return false
   if (!has(stored, item.lastId)) return true
-  // History has become garbage, and the item that was copied has become a root. Any other item has arrived after the copy.
+  // History has become garbage, and the item that was copied has become a root. Any other item has
+  // arrived after the copy.
   const known = Y.getItem(stored.store, item.lastId)
   return (
     known instanceof Y.Item && (edit === 'deleted' || (edit !== 'lost' && known.origin !== null))
   )
 }
 
-/** Makes a displaced edit again, unless somebody has written the key since the copy. To be called in a local transaction, after the update. */
+/**
+ * Makes a displaced edit again, unless somebody has written the key since the copy. To be called in
+ * a local transaction, after the update.
+ */
 export function reinstate({ item, copy, edit }: Displaced, onLost: (key: string) => void): void {
   const current = currentOf(item)
   if (edit === undefined || !Y.compareIDs(current.id, copy)) return
-  // The parent may be a root type that the page has not asked for yet, and so lacks the methods of a map.
+  // The parent may be a root type that the page has not asked for yet, and so lacks the methods of
+  // a map.
   const [map, key] = [item.parent as Y.Map<unknown>, item.parentSub as string]
   if (edit === 'lost') return onLost(key)
   if (edit === 'deleted') return Y.Map.prototype.delete.call(map, key)

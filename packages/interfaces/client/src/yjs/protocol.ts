@@ -1,9 +1,14 @@
-// The data that the Yjs provider in a web page (provider.ts) and the document's class in the cluster (document.ts) exchange, and its limits.
+// The data that the Yjs provider in a web page (provider.ts) and the document's class in the
+// cluster (document.ts) exchange, and its limits.
 //
-// The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones and ends with random digits. So a client
-// can name its position, and the document can tell whether that position is part of its history, even after a restore from a backup.
+// The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones
+// and ends with random digits. So a client can name its position, and the document can tell whether
+// that position is part of its history, even after a restore from a backup.
 
-/** A larger update is cut into parts. A call could carry twice as much, but nodes throttle visitors' calls of that size (docs/operate/resources.md). */
+/**
+ * A larger update is cut into parts. A call could carry twice as much, but nodes throttle visitors'
+ * calls of that size (docs/operate/resources.md).
+ */
 export const PART_BYTES = 32_000
 
 /** The largest update has 25 MB. */
@@ -13,8 +18,8 @@ export const UPLOAD_PARTS = 800
 const WINDOW = 4
 
 /**
- * A key that sorts before all keys. The provider in a stored page may read from the empty key instead, which
- * tells the class that it needs long ids.
+ * A key that sorts before all keys. The provider in a stored page may read from the empty key
+ * instead, which tells the class that it needs long ids.
  */
 export const START = '0'
 
@@ -44,7 +49,9 @@ export interface Page {
   readonly entries: readonly Entry[]
   /** Whether this page ends the log. */
   readonly isLast: boolean
-  /** Whether this client may edit. Only on the last page, and only if the deployed class reports it. */
+  /**
+   * Whether this client may edit. Only on the last page, and only if the deployed class reports it.
+   */
   readonly canWrite?: boolean
 }
 

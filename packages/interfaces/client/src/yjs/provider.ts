@@ -1,9 +1,10 @@
-// `halley-dht/yjs`: keeps a Y.Doc in step with an instance of a class that extends YDocument (docs/build/yjs.md). Its events and its
-// methods have the names that y-websocket gave them.
+// `halley-dht/yjs`: keeps a Y.Doc in step with an instance of a class that extends YDocument
+// (docs/build/yjs.md). Its events and its methods have the names that y-websocket gave them.
 //
-// Two loops run while the room is joined. One reads the log of the document (protocol.ts): it applies each broadcast that follows the
-// provider's position, and reads the log after any gap. The other sends local updates, one call at a time, and keeps each until it is stored
-// (unsent.ts). No failure ends a loop: it pauses, and tries again.
+// Two loops run while the room is joined. One reads the log of the document (protocol.ts): it
+// applies each broadcast that follows the provider's position, and reads the log after any gap. The
+// other sends local updates, one call at a time, and keeps each until it is stored (unsent.ts). No
+// failure ends a loop: it pauses, and tries again.
 
 import type { RoomHandle } from '@halley/aso/room'
 import { retry } from '@halley/clock'
@@ -61,7 +62,10 @@ export interface ProviderEvents {
   saved: boolean
   /** `canWrite` has changed. */
   canWrite: boolean
-  /** A join or an update was refused, an edit could not be kept, or the cluster has failed in a way that a reconnect does not explain. */
+  /**
+   * A join or an update was refused, an edit could not be kept, or the cluster has failed in a way
+   * that a reconnect does not explain.
+   */
   error: Error & { readonly code?: string }
 }
 
@@ -77,7 +81,10 @@ const RIGHTS_MS = 800
 /** The longest pause before a refused update is offered again. */
 const REFUSED_MS = 5_000
 
-/** The origin of an edit that is made again. It is sent like any other, but is no step of an UndoManager. */
+/**
+ * The origin of an edit that is made again. It is sent like any other, but is no step of an
+ * UndoManager.
+ */
 const REINSTATED = Symbol('reinstated')
 
 export class HalleyProvider {
@@ -98,16 +105,21 @@ export class HalleyProvider {
   /** The document has all entries of the log up to this key. Empty until it has read any. */
   #position = ''
   /**
-   * The key of the last snapshot with copied values (overwritten.ts) before this page's last update. The copies may have displaced the page's
-   * edits, so these count as saved only when `#position` has reached this key.
+   * The key of the last snapshot with copied values (overwritten.ts) before this page's last
+   * update. The copies may have displaced the page's edits, so these count as saved only when
+   * `#position` has reached this key.
    */
   #written = ''
-  /** Broadcasts may have been missed, so the log has to be read before those in `#inbox` are applied. */
+  /**
+   * Broadcasts may have been missed, so the log has to be read before those in `#inbox` are
+   * applied.
+   */
   #isBehind = true
   #inbox: Appended[] = []
   /**
-   * Edits that were loaded from elsewhere, such as y-indexeddb, and have lost against a copied value, the latest first. Nothing is sent until the
-   * whole log has shown which of them the cluster lacks.
+   * Edits that were loaded from elsewhere, such as y-indexeddb, and have lost against a copied
+   * value, the latest first. Nothing is sent until the whole log has shown which of them the
+   * cluster lacks.
    */
   readonly #loaded: Displaced[]
   #canWrite: boolean | undefined
@@ -117,7 +129,11 @@ export class HalleyProvider {
   /** Ends the pause after a refused update. */
   #refusal: AbortController | undefined
 
-  /** @param client or a node of the library, or of the test network @param name of the class @param id of the instance */
+  /**
+   * @param client or a node of the library, or of the test network
+   * @param name of the class
+   * @param id of the instance
+   */
   constructor(
     client: Pick<Client, 'room'>,
     name: string,
@@ -162,12 +178,18 @@ export class HalleyProvider {
     return this.#isSaved
   }
 
-  /** Whether the class takes this client's edits, as far as the provider knows. Undefined until the document is read or the join is refused. */
+  /**
+   * Whether the class takes this client's edits, as far as the provider knows. Undefined until the
+   * document is read or the join is refused.
+   */
   get canWrite(): boolean | undefined {
     return this.#canWrite
   }
 
-  /** The room, for the other methods and events of the class. Undefined while the status is `disconnected`. */
+  /**
+   * The room, for the other methods and events of the class. Undefined while the status is
+   * `disconnected`.
+   */
   get room(): RoomHandle | undefined {
     return this.#room?.status === 'left' ? undefined : (this.#room as RoomHandle | undefined)
   }
@@ -347,7 +369,8 @@ export class HalleyProvider {
       }
     }
     this.#running.delete(loop)
-    // An entry that is still being read may be a copy that displaces the edits, which are then made again.
+    // An entry that is still being read may be a copy that displaces the edits, which are then made
+    // again.
     const isRead = this.#running.size === 0 && this.#isSynced && this.#position >= this.#written
     if (isRead && this.#unsent.isEmpty) this.#setSaved(true)
   }
@@ -374,10 +397,14 @@ export class HalleyProvider {
     this.#refusal = undefined
   }
 
-  /** Polls whether this client may write, because the class tells nobody when its `canWrite` changes. */
+  /**
+   * Polls whether this client may write, because the class tells nobody when its `canWrite`
+   * changes.
+   */
   #followRights(room: Room, { canWrite }: Page): void {
     const ask = async (): Promise<void> => {
-      // The next answer comes soon, and a failure that lasts shows in the status or in the next edit.
+      // The next answer comes soon, and a failure that lasts shows in the status or in the next
+      // edit.
       const page = await room.call.yjsRead(END, false).catch(() => null)
       if (this.#rightsTimer !== timer) return
       if (page === null) timer = this.#rightsTimer = setTimeout(ask, RIGHTS_MS)
@@ -395,7 +422,8 @@ export class HalleyProvider {
     let position = this.#position
     for (const appended of this.#inbox.splice(0)) {
       if (appended.key <= position) continue
-      // A large update is broadcast as the id of its parts, which this page need not fetch if it has uploaded them. Undefined means a gap.
+      // A large update is broadcast as the id of its parts, which this page need not fetch if it
+      // has uploaded them. Undefined means a gap.
       const isOwn = 'id' in appended.update && appended.update.id === this.#unsent.lastUpload
       const update =
         appended.previous !== position
@@ -413,7 +441,8 @@ export class HalleyProvider {
   }
 
   /**
-   * Reads the log from the provider's position. If the log lacks that position, it was compacted, restored or deleted; then all of it is read and compared.
+   * Reads the log from the provider's position. If the log lacks that position, it was compacted,
+   * restored or deleted; then all of it is read and compared.
    */
   async #catchUp(room: Room): Promise<void> {
     this.#isBehind = false
@@ -424,7 +453,8 @@ export class HalleyProvider {
     const isWhole = page === null
     let position = isWhole ? '' : this.#position
     const updates: Uint8Array[] = []
-    // If an entry has been compacted while its parts were read, the rest of its page is dropped, and the log is read again from `position`.
+    // If an entry has been compacted while its parts were read, the rest of its page is dropped,
+    // and the log is read again from `position`.
     for (; ; page = null) {
       page ??= (await persistently(room, () => room.call.yjsRead(position || START, false))) as Page
       let isDone = page.isLast
@@ -440,7 +470,8 @@ export class HalleyProvider {
     if (this.#room !== room) return
     this.#apply(this.doc, updates, isWhole ? this.#compare(updates) : [])
     this.#position = position
-    // If the room's connection has changed meanwhile, broadcasts may have been missed. The catch-up after the next join sets `synced` instead.
+    // If the room's connection has changed meanwhile, broadcasts may have been missed. The catch-up
+    // after the next join sets `synced` instead.
     if (room.id !== id || this.#room !== room) return
     if (!this.#unsent.isEmpty) this.#setSaved(false)
     this.#followRights(room, page)
@@ -450,7 +481,10 @@ export class HalleyProvider {
     this.#run('push')
   }
 
-  /** Compares the document with the whole log, and queues what the log lacks for sending. Returns the loaded edits that have to be made again. */
+  /**
+   * Compares the document with the whole log, and queues what the log lacks for sending. Returns
+   * the loaded edits that have to be made again.
+   */
   #compare(updates: readonly Uint8Array[]): Displaced[] {
     if (this.doc.store.clients.size === 0) return []
     const [stored, lacked] = [new Y.Doc(), [] as Uint8Array[]]
@@ -464,7 +498,10 @@ export class HalleyProvider {
     return displaced
   }
 
-  /** Applies updates, and makes displaced edits again. An update or an observer that throws does not hold back the updates after it. */
+  /**
+   * Applies updates, and makes displaced edits again. An update or an observer that throws does not
+   * hold back the updates after it.
+   */
   #apply(doc: Y.Doc, updates: readonly Uint8Array[], displaced: Displaced[] = []): void {
     const applyAll = (): void => {
       for (const update of updates) this.#guarded(() => displaced.push(...applyStored(doc, update)))
@@ -533,14 +570,20 @@ export class HalleyProvider {
   }
 }
 
-/** Whether the failure is a matter of seconds, and not worth a report. The next attempt joins again, or begins the upload again. */
+/**
+ * Whether the failure is a matter of seconds, and not worth a report. The next attempt joins again,
+ * or begins the upload again.
+ */
 function isTransient(error: Failed): boolean {
   return (
     recoveryOf(error) === 'now' || error.code === 'NOT_JOINED' || error.code === 'UPLOAD_UNKNOWN'
   )
 }
 
-/** Retries one read of a long catch-up. If the catch-up began again after each timeout, a long document would never arrive from a busy cluster. */
+/**
+ * Retries one read of a long catch-up. If the catch-up began again after each timeout, a long
+ * document would never arrive from a busy cluster.
+ */
 function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
   return retry(read, {
     sleep,

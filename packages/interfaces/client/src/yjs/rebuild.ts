@@ -1,12 +1,13 @@
-// Builds the Y.Doc of a log (log.ts) that is too large for one event, in steps of one tick each. It succeeds if the content is small enough,
-// however long its history is. It runs in the sandbox. A "struct" is Yjs's unit of content, and its "origin" is the item after which it was
-// inserted.
+// Builds the Y.Doc of a log (log.ts) that is too large for one event, in steps of one tick each. It
+// succeeds if the content is small enough, however long its history is. It runs in the sandbox. A
+// "struct" is Yjs's unit of content, and its "origin" is the item after which it was inserted.
 //
 // Two passes follow each other through the log, and each step stores where they are:
 //
 //   scan   gathers all deletions, and counts the items that later ones name as their origin.
-//   fold   adds structs to a draft of the document. Thanks to the scan, it can drop at once what is deleted later, and the history of map
-//          keys that nothing later needs (overwritten.ts). So the draft never gets much larger than the result.
+//   fold   adds structs to a draft of the document. Thanks to the scan, it can drop at once what is
+//          deleted later, and the history of map keys that nothing later needs (overwritten.ts). So
+//          the draft never gets much larger than the result.
 //
 // The fold runs only while the scan is at the end of the log. Clients never see the draft.
 import * as Y from 'yjs'
@@ -59,13 +60,18 @@ export interface Built {
   readonly shortened: ReadonlySet<string>
 }
 
-/** A step builds a little more than a snapshot may have, so that a draft of that size still makes progress. */
+/**
+ * A step builds a little more than a snapshot may have, so that a draft of that size still makes
+ * progress.
+ */
 const FOLDED_STRUCTS = EVENT_STRUCTS + 3_000
 
 /** Scanning this many structs costs as much as folding one. */
 const SCANS_PER_FOLD = 3
 
-/** For estimating the structs of an update from its size: few structs take fewer bytes than this. */
+/**
+ * For estimating the structs of an update from its size: few structs take fewer bytes than this.
+ */
 const STRUCT_BYTES = 4
 
 /** Entries are listed this many at a time, and each has a key of about this many bytes. */
@@ -111,7 +117,10 @@ export class Rebuild {
     this.#deletions = this.#load(state.deletions)
   }
 
-  /** Scans, then folds with the structs and bytes that the scan has left. `too large`: neither pass made progress, or the draft exceeds a snapshot's structs. */
+  /**
+   * Scans, then folds with the structs and bytes that the scan has left. `too large`: neither pass
+   * made progress, or the draft exceeds a snapshot's structs.
+   */
   run(): Built | 'unfinished' | 'too large' {
     const state = this.#state
     const bytesBefore = this.#bytesLeft
@@ -179,7 +188,10 @@ export class Rebuild {
     this.#keep('draft', draft)
   }
 
-  /** Only the end of the log shows whether the value of a key can be copied. If one cannot, the rebuild begins again, and spares that key's history. */
+  /**
+   * Only the end of the log shows whether the value of a key can be copied. If one cannot, the
+   * rebuild begins again, and spares that key's history.
+   */
   #finish(doc: Y.Doc): Built | 'unfinished' {
     const state = this.#state
     const spared = uncopyable(doc, this.#shortened)
@@ -189,7 +201,10 @@ export class Rebuild {
     return 'unfinished'
   }
 
-  /** Moves the position on, as far as this event can read. Returns the number of structs and of entries that it has passed. */
+  /**
+   * Moves the position on, as far as this event can read. Returns the number of structs and of
+   * entries that it has passed.
+   */
   #read(
     position: Position,
     allowed: number,
@@ -199,7 +214,8 @@ export class Rebuild {
     try {
       for (const { key, value } of this.#entriesAfter(position.after)) {
         const bytes = bytesOf(value)
-        // The structs of an update may depend on each other in any order, so only one that fills a step by itself is cut.
+        // The structs of an update may depend on each other in any order, so only one that fills a
+        // step by itself is cut.
         if (count > 0 && (count + bytes / STRUCT_BYTES > allowed || bytes > this.#bytesLeft)) break
         const reader = new UpdateReader(bytes, (index) => this.#part(value, index), position.cursor)
         for (let struct = reader.next(); struct !== undefined; struct = reader.next()) {
@@ -247,9 +263,10 @@ export class Rebuild {
 }
 
 /**
- * How often each id is named as an origin. Only the changes of that count from one clock to the next are kept, so the million ids of a
- * history take a few numbers: naming the clocks 5, 6 and 7 once each gives {5: +1, 8: -1}. The scan counts up and the fold down, so what remains is
- * named by structs that are not folded yet.
+ * How often each id is named as an origin. Only the changes of that count from one clock to the
+ * next are kept, so the million ids of a history take a few numbers: naming the clocks 5, 6 and 7
+ * once each gives {5: +1, 8: -1}. The scan counts up and the fold down, so what remains is named by
+ * structs that are not folded yet.
  */
 class Origins {
   readonly #changes: Map<number, Map<number, number>>

@@ -1,4 +1,5 @@
-// How the log of a Yjs document (log.ts) is stored in the rows of its instance, and helpers that build and check the document. It runs in the sandbox.
+// How the log of a Yjs document (log.ts) is stored in the rows of its instance, and helpers that
+// build and check the document. It runs in the sandbox.
 //
 //   yjs/log/KEY          an entry of the log: a small update, or the description of its parts
 //   yjs/part/ID/INDEX    a part
@@ -17,10 +18,15 @@ export type Stored = Uint8Array | StoredParts
 export const EVENT_BYTES = 950_000
 export const EVENT_ROWS = 900
 
-/** With twice as many structs, building and encoding the document can exceed the steps of an event. */
+/**
+ * With twice as many structs, building and encoding the document can exceed the steps of an event.
+ */
 export const EVENT_STRUCTS = 25_000
 
-/** A larger update is stored as parts, so that a page of the log stays within what one event may read. */
+/**
+ * A larger update is stored as parts, so that a page of the log stays within what one event may
+ * read.
+ */
 export const INLINE_BYTES = 2_000
 
 export const entries = () => comet.rows.within<Stored>('yjs/log/')
@@ -60,7 +66,10 @@ export function rowsOf(stored: Stored): number {
   return stored instanceof Uint8Array ? 1 : 1 + stored.count
 }
 
-/** Builds a document from updates. They share one transaction, because Yjs would otherwise tidy the formats of rich text, which is an edit. */
+/**
+ * Builds a document from updates. They share one transaction, because Yjs would otherwise tidy the
+ * formats of rich text, which is an edit.
+ */
 export function documentOf(updates: readonly Uint8Array[]): Y.Doc {
   const doc = new Y.Doc()
   doc.transact(() => {
@@ -70,8 +79,9 @@ export function documentOf(updates: readonly Uint8Array[]): Y.Doc {
 }
 
 /**
- * Checks that the encoded document has the same content as `doc`. Dropping a history (overwritten.ts) rewrites the internal structures of Yjs,
- * but leaves the shared types of `doc` as they were, so they serve as the reference. @throws Error if the content differs
+ * Checks that the encoded document has the same content as `doc`. Dropping a history
+ * (overwritten.ts) rewrites the internal structures of Yjs, but leaves the shared types of `doc` as
+ * they were, so they serve as the reference. @throws Error if the content differs
  */
 export function checkContent(doc: Y.Doc, encoded: Uint8Array): void {
   if (contentOf(documentOf([encoded]).share) !== contentOf(doc.share))
@@ -82,7 +92,8 @@ export function checkContent(doc: Y.Doc, encoded: Uint8Array): void {
 
 /** A text that is the same for the same content, however Yjs has split or joined the items. */
 function contentOf(roots: Y.Doc['share']): string {
-  // A replacer for JSON, which accepts bigints, and writes only the length of binary data such as a picture.
+  // A replacer for JSON, which accepts bigints, and writes only the length of binary data such as a
+  // picture.
   const plain = (_: string, value: unknown) =>
     typeof value === 'bigint' ? `${value}` : value instanceof Uint8Array ? value.length : value
   const ofItem = ({ content }: Y.Item): string => {

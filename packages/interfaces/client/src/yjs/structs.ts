@@ -1,12 +1,16 @@
-// Reads a Yjs update a few structs (Yjs's units of content) at a time, and writes these as an update of their own. rebuild.ts needs that: Yjs
-// itself reads only whole updates, and an event of the sandbox cannot read one of more than a megabyte. This is the layout (version 1 of Yjs's
+// Reads a Yjs update a few structs (Yjs's units of content) at a time, and writes these as an
+// update of their own. rebuild.ts needs that: Yjs itself reads only whole updates, and an event of
+// the sandbox cannot read one of more than a megabyte. This is the layout (version 1 of Yjs's
 // encoding), in unsigned varints:
 //
-//   update   CLIENTS, then for each: STRUCTS, CLIENT, CLOCK, and that many structs. The delete set follows
-//   struct   a byte of flags and its kind; the ids of its origins, or else its parent and its key; its content
+//   update   CLIENTS, then for each: STRUCTS, CLIENT, CLOCK, and that many structs. The delete set
+//            follows
+//   struct   a byte of flags and its kind; the ids of its origins, or else its parent and its key;
+//            its content
 //
-// A struct's origin and right origin are its left and right neighbours when it was inserted. Its length is how far it advances its client's clock. The
-// update is stored in parts of PART_BYTES, which are loaded on demand. A long text is cut into pieces of half that size.
+// A struct's origin and right origin are its left and right neighbours when it was inserted. Its
+// length is how far it advances its client's clock. The update is stored in parts of PART_BYTES,
+// which are loaded on demand. A long text is cut into pieces of half that size.
 import { joined, PART_BYTES } from './protocol.ts'
 
 /** Where reading continues. It can be stored. */
@@ -64,7 +68,9 @@ export class UpdateReader {
   readonly #load: (index: number) => Uint8Array
   readonly #parts: Uint8Array[] = []
 
-  /** @param load gets a part. If it throws, reading can continue from the last copy of the cursor */
+  /**
+   * @param load gets a part. If it throws, reading can continue from the last copy of the cursor
+   */
   constructor(bytes: number, load: (index: number) => Uint8Array, cursor: Cursor | null) {
     this.#bytes = bytes
     this.#load = load

@@ -1,10 +1,13 @@
-// The queue of the Yjs provider (provider.ts): the edits of a page that the cluster has yet to store. They are sent as one update, which is
-// uploaded in parts if it is large.
+// The queue of the Yjs provider (provider.ts): the edits of a page that the cluster has yet to
+// store. They are sent as one update, which is uploaded in parts if it is large.
 //
-// Yjs applies no edit of a client before its earlier ones, so a refused update holds back all later edits. Two things limit the harm:
+// Yjs applies no edit of a client before its earlier ones, so a refused update holds back all later
+// edits. Two things limit the harm:
 //
-// - What the user deletes or undoes afterwards is taken out of the update, which the class may then accept.
-// - The class keeps the parts of a refused upload for some minutes, so another attempt does not send them again.
+// - What the user deletes or undoes afterwards is taken out of the update, which the class may then
+//   accept.
+// - The class keeps the parts of a refused upload for some minutes, so another attempt does not
+//   send them again.
 import type { RoomHandle } from '@halley/aso/room'
 import { steadyMs } from '@halley/clock'
 import * as Y from 'yjs'
@@ -23,10 +26,16 @@ interface Upload {
   sent: number
 }
 
-/** When more updates than this wait, they are merged into one, because merging many at once takes quadratic time. */
+/**
+ * When more updates than this wait, they are merged into one, because merging many at once takes
+ * quadratic time.
+ */
 const UPDATES = 100
 
-/** A refused update is sent again at once if it has shrunk to this share, or if it has no more than these bytes. */
+/**
+ * A refused update is sent again at once if it has shrunk to this share, or if it has no more than
+ * these bytes.
+ */
 const SOON = { share: 0.9, bytes: 1_000 }
 
 /** Otherwise its attempts use at most this many bytes a millisecond. */
@@ -82,7 +91,10 @@ export class Unsent {
     this.#updates = updates
   }
 
-  /** Sends the edits so far, or continues an upload. If that fails, they stay queued. Returns the key of the last snapshot with copied values, if any. */
+  /**
+   * Sends the edits so far, or continues an upload. If that fails, they stay queued. Returns the
+   * key of the last snapshot with copied values, if any.
+   */
   async send(call: Calls): Promise<unknown> {
     if (this.#upload !== undefined) return this.#continue(call, this.#upload)
     const update = Y.mergeUpdates(this.#updates.splice(0))
@@ -100,10 +112,14 @@ export class Unsent {
     }
   }
 
-  /** After a refusal: takes out what has been deleted. Returns whether that is worth an attempt at once. */
+  /**
+   * After a refusal: takes out what has been deleted. Returns whether that is worth an attempt at
+   * once.
+   */
   shrink(): boolean {
     const upload = this.#upload
-    // Later edits may make an upload acceptable without making it smaller. Taking them in restarts it, so RETRY_RATE limits how often that is due.
+    // Later edits may make an upload acceptable without making it smaller. Taking them in restarts
+    // it, so RETRY_RATE limits how often that is due.
     const isDue =
       upload === undefined || (steadyMs() - upload.startMs) * RETRY_RATE > upload.update.length
     const hasLaterEdits = upload !== undefined && this.#updates.length > 0
@@ -136,7 +152,10 @@ export class Unsent {
   }
 }
 
-/** The update without the contents that `doc` has deleted since. An UndoManager keeps those in `doc`, so they are dropped from a copy. */
+/**
+ * The update without the contents that `doc` has deleted since. An UndoManager keeps those in
+ * `doc`, so they are dropped from a copy.
+ */
 function withoutDeleted(update: Uint8Array, doc: Y.Doc): Uint8Array {
   const copy = new Y.Doc()
   Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc))
@@ -144,12 +163,14 @@ function withoutDeleted(update: Uint8Array, doc: Y.Doc): Uint8Array {
   copy.store.pendingStructs = copy.store.pendingDs = null
   const all = Y.encodeStateVector(copy)
   const known = new Map([...Y.decodeStateVector(all), ...Y.parseUpdateMeta(update).from])
-  // Yjs ends each difference with all deletions of the document. The update's own take their place, because `onEdit` sees them.
+  // Yjs ends each difference with all deletions of the document. The update's own take their place,
+  // because `onEdit` sees them.
   const [difference, allDeletions] = [Y.encodeStateVector(known), all].map((vector) =>
     Y.encodeStateAsUpdate(copy, vector)
   ) as [Uint8Array, Uint8Array]
   copy.destroy()
-  // An update is its structs and then its deletions. Without structs, their part is one byte, hence the 1 here and below.
+  // An update is its structs and then its deletions. Without structs, their part is one byte, hence
+  // the 1 here and below.
   const structs = difference.subarray(0, difference.length - allDeletions.length + 1)
   return joined([structs, Y.diffUpdate(update, all).subarray(1)])
 }

@@ -1,4 +1,5 @@
-// A gateway may ask a visitor to stay away for half a minute. That is no reason to stay away from the other gateways.
+// A gateway may ask a visitor to stay away for half a minute. That is no reason to stay away from
+// the other gateways.
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

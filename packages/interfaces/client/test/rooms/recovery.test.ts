@@ -1,4 +1,5 @@
-// Rooms and React's hooks at a real node, through stale JWTs, sign-outs, refusals and a broken deploy.
+// Rooms and React's hooks at a real node, through stale JWTs, sign-outs, refusals and a broken
+// deploy.
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -34,7 +35,10 @@ const gameCode = ({ mistake = '', graceMs = 0 } = {}) =>
 
 const Blank = ({ onRender }: { onRender: () => unknown }) => void onRender()
 
-/** Runs a hook in a component that draws nothing, so that a stub can stand for the page. `seen` has the result of each render. */
+/**
+ * Runs a hook in a component that draws nothing, so that a stub can stand for the page. `seen` has
+ * the result of each render.
+ */
 function mount<Props, Result>(
   t: TestContext,
   hook: (props: Props) => Result,

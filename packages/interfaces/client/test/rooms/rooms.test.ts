@@ -1,4 +1,5 @@
-// Rooms through the client and on a raw WebSocket: three real nodes with tokens, an identity provider, and a proxy with a path prefix.
+// Rooms through the client and on a raw WebSocket: three real nodes with tokens, an identity
+// provider, and a proxy with a path prefix.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { type TestContext, test } from 'node:test'
@@ -54,8 +55,8 @@ test('the client refuses each presence that a node would', async () => {
 })
 
 test('rooms', async (t) => {
-  // Nodes and clients share this thread. A gateway that finds it busy shrinks a visitor's share of the CPU, and refuses a flood with BUSY
-  // before the limits of rooms apply.
+  // Nodes and clients share this thread. A gateway that finds it busy shrinks a visitor's share of
+  // the CPU, and refuses a flood with BUSY before the limits of rooms apply.
   t.mock.method(performance, 'eventLoopUtilization', () => ({ idle: 0, active: 0, utilization: 0 }))
   await using provider = await IdentityProvider.start()
   await using nodes = new Nodes(provider.options)

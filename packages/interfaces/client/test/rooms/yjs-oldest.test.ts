@@ -1,4 +1,5 @@
-// Dropping a history uses internals of Yjs, so its tests also run with the oldest version that the package allows.
+// Dropping a history uses internals of Yjs, so its tests also run with the oldest version that the
+// package allows.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// A provider whose edit or join has failed works again by itself when the cause has gone. In the test network.
+// A provider whose edit or join has failed works again by itself when the cause has gone. In the
+// test network.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'

@@ -47,7 +47,9 @@ async function start(t: TestContext, first = code) {
   const saved = (...all: HalleyProvider[]) =>
     network.until(() => all.every((one) => one.synced && one.saved))
   const board = node.object<Board>('board', '1')
-  /** The class and a new reader have the writer's content, and no more than these bytes are stored. */
+  /**
+   * The class and a new reader have the writer's content, and no more than these bytes are stored.
+   */
   const holds = async (writer: HalleyProvider, bytes: number) => {
     await network.advance('3m')
     const reader = open()

@@ -232,7 +232,8 @@ test('Yjs documents', async (t) => {
       }
       const { count } = await stored(t)
       await type(bob, 'y'.repeat(220))
-      // A compaction that the large updates have made due may come in the midst of typing, and leave too few keystrokes for another.
+      // A compaction that the large updates have made due may come in the midst of typing, and
+      // leave too few keystrokes for another.
       await until(async () => (await stored(t)).count < count + 200)
       assert.equal((await agree(ann, bob, open(t))).length, 1_720_220)
       await assert.rejects(notes(t).text(), { code: 'DOCUMENT_TOO_LARGE' })

@@ -1,9 +1,10 @@
-// Decides whether a request may run. It checks that the gateway is not stopping, the Host and Origin headers, the token and its rights, and
-// that the connection has one of the limited client slots. All three adapters (HTTP, the fast path and WebSockets) call `admit`
-// for every request.
+// Decides whether a request may run. It checks that the gateway is not stopping, the Host and
+// Origin headers, the token and its rights, and that the connection has one of the limited client
+// slots. All three adapters (HTTP, the fast path and WebSockets) call `admit` for every request.
 //
-// Where tokens are required, a connection is trusted once it has shown a valid one (its `grant` is defined), and otherwise has only a few seconds
-// (../connections/strangers.ts). A connection's `recheck` is called when the tokens change.
+// Where tokens are required, a connection is trusted once it has shown a valid one (its `grant` is
+// defined), and otherwise has only a few seconds (../connections/strangers.ts). A connection's
+// `recheck` is called when the tokens change.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { HalleyError } from 'halley'
 import type { Answer } from '../call.ts'
@@ -35,7 +36,8 @@ interface UncheckedRequest {
 }
 
 /**
- * @param http absent for a WebSocket message and on the fast path: an earlier request on the same connection has passed these checks
+ * @param http absent for a WebSocket message and on the fast path: an earlier request on the same
+ *   connection has passed these checks
  * @returns the answer to a CORS preflight request, which runs no route
  * @throws the reason for a refusal
  */
@@ -54,7 +56,8 @@ export function admit(
   if (http && tokens) bindToToken(connections, http, need, credential, tokens)
   const refusal = credential.refusal(need)
   if (refusal !== undefined) throw refusal
-  // The slot is checked after the token, so that a client without a token cannot take another client's slot.
+  // The slot is checked after the token, so that a client without a token cannot take another
+  // client's slot.
   if (http) requireSlot(connections, http, need.isForClass ? 'write' : need.right)
   checkPublic(rules, need.right)
   return undefined
@@ -69,7 +72,10 @@ export function checkPublic({ isPublic }: AccessRules, needed: Right | 'none'): 
     )
 }
 
-/** Keeps an HTTP connection open only while its token is valid, and ends a request that loses its right before it is answered. */
+/**
+ * Keeps an HTTP connection open only while its token is valid, and ends a request that loses its
+ * right before it is answered.
+ */
 function bindToToken(
   connections: Connections,
   { request, response, setHeader }: UncheckedRequest,
@@ -80,7 +86,8 @@ function bindToToken(
   const before = tokens()
   const connection = connections.of(request.socket)
   if (credential.grant === undefined) setHeader('connection', 'close')
-  // A class that answers HTTP needs no token, and may take longer than a connection without one may stay. So its client counts as trusted.
+  // A class that answers HTTP needs no token, and may take longer than a connection without one may
+  // stay. So its client counts as trusted.
   if (credential.grant !== undefined || need.isForClass) connections.trust(connection)
   connection.recheck = () => {
     // A write that has started cannot be undone, so its client is told the outcome.
@@ -94,7 +101,8 @@ function bindToToken(
   })
 }
 
-// A separate function, so that the closure does not keep the last request of an idle connection in memory.
+// A separate function, so that the closure does not keep the last request of an idle connection in
+// memory.
 function idleRecheck(
   connections: Connections,
   connection: Connection,
@@ -106,7 +114,8 @@ function idleRecheck(
 }
 
 /**
- * Requests for objects need a slot (connections.ts). Other requests are served without one, and their connection is then closed.
+ * Requests for objects need a slot (connections.ts). Other requests are served without one, and
+ * their connection is then closed.
  * @throws GatewayError CONNECTIONS_FULL
  */
 function requireSlot(

@@ -18,7 +18,8 @@ export function parseCertificate(pem: string): Certificate {
       'the private key is encrypted with a passphrase; decrypt it with `openssl pkey -in KEY -out PLAIN_KEY`'
     )
   const certificate = new X509Certificate(pem)
-  // OpenSSL compares the two only if they use the same algorithm. Otherwise it accepts them, and every handshake fails.
+  // OpenSSL compares the two only if they use the same algorithm. Otherwise it accepts them, and
+  // every handshake fails.
   if (!certificate.checkPrivateKey(createPrivateKey(pem)))
     throw new Error('the private key does not belong to the certificate')
   const context = { cert: pem, key: pem }

@@ -1,22 +1,26 @@
-// Refuses requests that foreign web pages send from the operator's browser. Such a page can reach a node that is otherwise private, either
-// with a cross-site request or by pointing its own host name at the node's address (DNS rebinding).
+// Refuses requests that foreign web pages send from the operator's browser. Such a page can reach a
+// node that is otherwise private, either with a cross-site request or by pointing its own host name
+// at the node's address (DNS rebinding).
 //
 // Three headers are checked, none of which a page can forge:
 //
-//   Host              Must be a name of this machine, the address that the connection arrived at, or a name given by the operator.
-//                     Under DNS rebinding it is the name of the foreign page.
+//   Host              Must be a name of this machine, the address that the connection arrived at,
+//                     or a name given by the operator. Under DNS rebinding it is the name of the
+//                     foreign page.
 //   Origin            Must be absent, or this gateway itself.
-//   Sec-Fetch-Site    Must not indicate another site. Browsers also send it with requests that have no Origin, such as images and links.
-//                     Those matter too, because a get runs handlers.
+//   Sec-Fetch-Site    Must not indicate another site. Browsers also send it with requests that have
+//                     no Origin, such as images and links. Those matter too, because a get runs
+//                     handlers.
 //
 // Exceptions:
 //
 // - If the gateway requires tokens, any Host is accepted, because a foreign page has no token.
-// - A listed proxy may use a Host that cannot be rebound: an IP address, or a name without a dot, such as an nginx upstream. Its
-//   X-Forwarded-Host is checked in the same way.
-// - In both cases the Origin may differ from the Host. The gateway then recognizes its own pages by Sec-Fetch-Site, or by a name given by
-//   the operator.
-// - Pages from the origins that the operator allows are served, with CORS headers. So is the page that this node serves itself.
+// - A listed proxy may use a Host that cannot be rebound: an IP address, or a name without a dot,
+//   such as an nginx upstream. Its X-Forwarded-Host is checked in the same way.
+// - In both cases the Origin may differ from the Host. The gateway then recognizes its own pages by
+//   Sec-Fetch-Site, or by a name given by the operator.
+// - Pages from the origins that the operator allows are served, with CORS headers. So is the page
+//   that this node serves itself.
 // - Any page may request or link to a route with `isForAllPages`, such as the console.
 //
 // None of this keeps out other programs, which can send any header. Tokens do (tokens.ts).
@@ -29,7 +33,10 @@ import type { RouteDescription } from '../routes/description.ts'
 import { type IsProxy, normalizeHost } from './proxies.ts'
 
 interface TrustedSites {
-  /** Host names that clients may use, besides those of this machine; each may have a port, or be a URL. */
+  /**
+   * Host names that clients may use, besides those of this machine; each may have a port, or be a
+   * URL.
+   */
   readonly names: readonly string[]
   /** The origins whose pages are served, such as https://app.example; `*` for all. */
   readonly origins: readonly string[]
@@ -97,7 +104,8 @@ export function pageChecker({
     const originHost = origin === undefined ? undefined : URL.parse(origin)?.host
     if (origin !== undefined && originHost !== host?.toLowerCase()) {
       const name = normalizeHost(originHost ?? '')
-      // A rebound page also counts as same-origin. Over HTTPS it would need a certificate that the proxy does not have.
+      // A rebound page also counts as same-origin. Over HTTPS it would need a certificate that the
+      // proxy does not have.
       const isSafe = hasTokens || origin.startsWith('https:') || cannotBeRebound(name)
       const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
       if (!(hasTokens || isProxied) || !isOwnPage) throw foreignPage(origin, isProxied)
@@ -122,7 +130,10 @@ function cannotBeRebound(name: string | undefined): boolean {
   return name !== undefined && (isIPv4(name) || !name.includes('.'))
 }
 
-/** Adds the CORS headers that let a page read the answer. @returns the answer, if the request is a preflight */
+/**
+ * Adds the CORS headers that let a page read the answer.
+ * @returns the answer, if the request is a preflight
+ */
 function allowOrigin(
   { method, headers }: IncomingMessage,
   origin: string,

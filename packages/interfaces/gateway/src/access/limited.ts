@@ -1,5 +1,6 @@
-// Wraps a route with the limits that depend on a request's content: its number of JSON values (sizes.ts), and a visitor's share of the CPU
-// (visits.ts). All three adapters run the wrapped routes.
+// Wraps a route with the limits that depend on a request's content: its number of JSON values
+// (sizes.ts), and a visitor's share of the CPU (visits.ts). All three adapters run the wrapped
+// routes.
 import type { Answer, Call, Route, State } from '../call.ts'
 import { type ParsedValues, valuesOf } from './sizes.ts'
 import type { Visits } from './visits.ts'
@@ -16,7 +17,11 @@ export function limited(route: Route, parsed: ParsedValues, visits: Visits): Rou
   return { ...route, answer }
 }
 
-/** Runs the route. @param ended is called at least once when the request is answered, or its watch or its stay in a room has ended */
+/**
+ * Runs the route.
+ * @param ended is called at least once when the request is answered, or its watch or its stay in a
+ *   room has ended
+ */
 async function answerThen(route: Route, call: Call, ended: () => void): Promise<Answer> {
   let answer: Answer | undefined
   try {
@@ -27,7 +32,8 @@ async function answerThen(route: Route, call: Call, ended: () => void): Promise<
   // A connection to a room keeps the arguments of its join.
   answer.rest?.then(ended, ended)
   if (answer.changes === undefined) return answer
-  // The `finally` in `statesThen` may never run if the client is gone, because nobody then asks for the next state.
+  // The `finally` in `statesThen` may never run if the client is gone, because nobody then asks for
+  // the next state.
   call.signal().addEventListener('abort', ended)
   return { ...answer, changes: statesThen(answer.changes, ended) }
 }

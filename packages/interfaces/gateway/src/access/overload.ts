@@ -1,8 +1,10 @@
-// Passes the requests for objects through the node's queue (dht/model/src/request-queue.ts), which holds them back or refuses them while the node is
-// short of CPU. Health checks, metrics and operators' requests bypass it, and so do watches and joins of rooms.
+// Passes the requests for objects through the node's queue (dht/model/src/request-queue.ts), which
+// holds them back or refuses them while the node is short of CPU. Health checks, metrics and
+// operators' requests bypass it, and so do watches and joins of rooms.
 //
-// The queue can judge only the requests that it sees. So while connections have long waited to be accepted, accepting them takes precedence over
-// starting requests. A health check on a new connection then does not wait for the clients ahead of it to be served, either.
+// The queue can judge only the requests that it sees. So while connections have long waited to be
+// accepted, accepting them takes precedence over starting requests. A health check on a new
+// connection then does not wait for the clients ahead of it to be served, either.
 
 import type { LoadMeter } from '@halley/clock'
 import { KernelQueue, steadyMs } from '@halley/clock'
@@ -17,10 +19,16 @@ import { needOf } from '../routes/description.ts'
 /** A node is behind if work has waited this long. */
 const BEHIND_MS = 250
 
-/** While accepting takes precedence, requests start once for this many windows of new connections. So a flood of those cannot stop the other clients. */
+/**
+ * While accepting takes precedence, requests start once for this many windows of new connections.
+ * So a flood of those cannot stop the other clients.
+ */
 const ACCEPTED_WINDOWS = 4
 
-/** Accepting takes no precedence once this share of `--http-connections` waits. A burst is better off in the kernel's queue than refused. */
+/**
+ * Accepting takes no precedence once this share of `--http-connections` waits. A burst is better
+ * off in the kernel's queue than refused.
+ */
 const WAITING_SHARE = 0.75
 
 // The errors are created once, because a stack trace would be a large part of a refusal's cost.
@@ -91,7 +99,8 @@ export class Overload {
   }
 
   async #serve(route: Route, call: Call): Promise<Answer> {
-    // The adapters check the client of every write. That of a read is checked only after a wait, because the check costs time.
+    // The adapters check the client of every write. That of a read is checked only after a wait,
+    // because the check costs time.
     if (route.method === 'GET' && (this.#isAcceptingLate || this.#load.unreadMs >= BEHIND_MS)) {
       await pendingDisconnects()
       if (call.isGone?.() && !(await call.isReceiving?.())) throw ERRORS.gone

@@ -1,6 +1,7 @@
-// Computes what a visitor's request costs, in milliseconds of CPU, for the fair shares of shares.ts. Like the price of a handler
-// (dht/objects/src/budgets/price.ts) it is computed from counts, because a clock would also show pauses of the garbage collector and other
-// programs on the machine.
+// Computes what a visitor's request costs, in milliseconds of CPU, for the fair shares of
+// shares.ts. Like the price of a handler (dht/objects/src/budgets/price.ts) it is computed from
+// counts, because a clock would also show pauses of the garbage collector and other programs on the
+// machine.
 import { priceOfWork, type Usage } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Call } from '../call.ts'
@@ -10,8 +11,9 @@ const REQUEST_MS = 0.15
 const BYTE_MS = 0.000_02
 
 /**
- * The price of a value in a request, which is parsed, checked, encoded, and decoded for the sandbox. It is that of the worst case, objects whose
- * property names all differ. Numbers take a tenth.
+ * The price of a value in a request, which is parsed, checked, encoded, and decoded for the
+ * sandbox. It is that of the worst case, objects whose property names all differ. Numbers take a
+ * tenth.
  */
 const VALUE_IN_MS = 0.004
 const VALUE_OUT_MS = 0.002
@@ -19,9 +21,15 @@ const VALUE_OUT_MS = 0.002
 /** An entry of an owned key has seven values and a signature, whose check takes 0.15 ms. */
 const ENTRY_VALUE_MS = 0.025
 
-/** The flat price of a costly failure, whose error shows neither the size of the owned key that was read nor how long a handler ran at another node. */
+/**
+ * The flat price of a costly failure, whose error shows neither the size of the owned key that was
+ * read nor how long a handler ran at another node.
+ */
 const FAILURE_MS = 10
-/** The price of a step in a run that has failed. The failure shows the run's steps, but not the instructions among them. */
+/**
+ * The price of a step in a run that has failed. The failure shows the run's steps, but not the
+ * instructions among them.
+ */
 const FAILED_STEP_MS = 8e-6
 const EXCEEDED_LIMIT = /^(?:STEPS|WALL_CLOCK)_EXCEEDED$/
 const REFUSED_ENTRY = /^(?:SIGNATURE_INVALID|NOT_A_WRITER|REFUSED|RECORD_FULL|SUPERSEDED)$/
@@ -47,7 +55,10 @@ export function priceOfOutput(json: unknown): number {
   return price
 }
 
-/** A lower bound of what the handler cost, from the `usage` in its answer. There, `steps` is rounded up to a power of two. */
+/**
+ * A lower bound of what the handler cost, from the `usage` in its answer. There, `steps` is rounded
+ * up to a power of two.
+ */
 export function priceOfUsage({ usage }: { readonly usage?: Usage }): number {
   return usage === undefined ? 0 : priceOfWork(usage)
 }
@@ -61,7 +72,8 @@ export function priceOfFailure({ about }: Call, error: unknown): number {
 }
 
 export function isWrongRequest(error: unknown): boolean {
-  // The sandbox checks these two just before the method runs, so they look as if the method had thrown them.
+  // The sandbox checks these two just before the method runs, so they look as if the method had
+  // thrown them.
   if (error instanceof HalleyError && /^(?:ARGUMENTS_INVALID|METHOD_UNKNOWN)$/.test(error.code))
     return true
   return WRONG_REQUEST.test(ownCodeOf(error))

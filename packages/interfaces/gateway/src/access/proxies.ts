@@ -1,5 +1,5 @@
-// The addresses of clients, and of the proxies in front of the gateway, such as nginx. The operator has to list the proxies, because any
-// client can send `X-Forwarded-For`.
+// The addresses of clients, and of the proxies in front of the gateway, such as nginx. The operator
+// has to list the proxies, because any client can send `X-Forwarded-For`.
 import { isIP, isIPv4, isIPv6 } from 'node:net'
 import { canonicalIp, type IsProxy, listedProxies } from '@halley/network/ip'
 
@@ -23,15 +23,19 @@ export function proxyWarnings(named: readonly string[]): string[] {
     )
 }
 
-/** The gateway reads the length of a prefix as `Number` does. So a range may end in white space, as a line of a file does. */
+/**
+ * The gateway reads the length of a prefix as `Number` does. So a range may end in white space, as
+ * a line of a file does.
+ */
 function withPlainPrefix(range: string): string {
   const [address, bits] = range.split('/')
   return bits === undefined ? range : `${address}/${Number(bits)}`
 }
 
 /**
- * The client's IP address in its normal form, or undefined if the text is not an address. Some proxies add a port, or write a word such as
- * `unknown`. An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`.
+ * The client's IP address in its normal form, or undefined if the text is not an address. Some
+ * proxies add a port, or write a word such as `unknown`. An IPv6 socket shows an IPv4 client as
+ * `::ffff:192.0.2.1`.
  */
 export function clientAddress(given = ''): string | undefined {
   if (isIPv4(given)) return given
@@ -40,8 +44,9 @@ export function clientAddress(given = ''): string | undefined {
 }
 
 /**
- * The normal form of a host name or address, without the port: `Node7.example.:7070` → `node7.example`, `[::1]:7070` → `::1`,
- * `FD00:0::5` → `fd00::5`, `::ffff:127.0.0.1` → `127.0.0.1`. Undefined if the text is neither.
+ * The normal form of a host name or address, without the port: `Node7.example.:7070` →
+ * `node7.example`, `[::1]:7070` → `::1`, `FD00:0::5` → `fd00::5`, `::ffff:127.0.0.1` → `127.0.0.1`.
+ * Undefined if the text is neither.
  */
 export function normalizeHost(host: string): string | undefined {
   // The zone of a link-local address, such as `%eth0`, is only meaningful on one machine.

@@ -1,7 +1,9 @@
-// Reloads files while the gateway runs, so that tokens and certificates can change without a restart.
+// Reloads files while the gateway runs, so that tokens and certificates can change without a
+// restart.
 //
-// Contents are compared instead of modification times, because a mounted secret can change without a newer time. If the new contents are
-// invalid, the last valid ones stay in use. The problem is logged once, and remains a warning until it is fixed.
+// Contents are compared instead of modification times, because a mounted secret can change without
+// a newer time. If the new contents are invalid, the last valid ones stay in use. The problem is
+// logged once, and remains a warning until it is fixed.
 
 import { stat } from 'node:fs/promises'
 import { readWhole } from '@halley/clock/files'
@@ -20,8 +22,8 @@ type Code = 'TOKENS_INVALID' | 'CERTIFICATE_INVALID' | 'PAGE_OPTIONS_INVALID'
 
 /**
  * @param code the error code if the files cannot be read, or if `parse` throws
- * @param parse receives the concatenated files. `isSettled` is true if it rejected the same text at the last reload, which means that
- *   the files were not merely caught halfway through a write.
+ * @param parse receives the concatenated files. `isSettled` is true if it rejected the same text at
+ *   the last reload, which means that the files were not merely caught halfway through a write.
  * @param notice receives log lines
  * @throws GatewayError
  */

@@ -1,29 +1,41 @@
-// Limits the joins and the messages of clients in rooms. A presence or an emit (a call without a response) is not a request, so no answer could
-// refuse it. A client that sends too many is slowed instead: its socket is not read for a while. visits.ts charges the methods that a visitor
-// emits.
+// Limits the joins and the messages of clients in rooms. A presence or an emit (a call without a
+// response) is not a request, so no answer could refuse it. A client that sends too many is slowed
+// instead: its socket is not read for a while. visits.ts charges the methods that a visitor emits.
 //
-// Each connection has its own rate. The visitors at one address also share a rate, which is much higher, so that one of them cannot use it up.
+// Each connection has its own rate. The visitors at one address also share a rate, which is much
+// higher, so that one of them cannot use it up.
 import { steadyMs } from '@halley/clock'
 import { LruMap, type Rate, type Source, TokenBucket } from '@halley/model'
 import { HalleyError } from 'halley'
 import { GatewayError } from '../errors/errors.ts'
 
 const ROOM_RATES = {
-  /** The messages of one connection: a presence and an emit for each frame of a display with 120 Hz. */
+  /**
+   * The messages of one connection: a presence and an emit for each frame of a display with 120 Hz.
+   */
   connection: { size: 500, gain: 250, everyMs: 1_000 },
   /** The messages of all visitors at an address: 50 users who do that at 60 Hz. */
   address: { size: 12_000, gain: 6_000, everyMs: 1_000 },
-  /** The joins on a visitor's socket. The node limits those of an address, which one socket must not use up. */
+  /**
+   * The joins on a visitor's socket. The node limits those of an address, which one socket must not
+   * use up.
+   */
   joins: { size: 100, gain: 10, everyMs: 1_000 }
 } as const satisfies Record<string, Rate>
 
-/** The limits on open room connections of one WebSocket. They leave room for calls among its requests in flight. */
+/**
+ * The limits on open room connections of one WebSocket. They leave room for calls among its
+ * requests in flight.
+ */
 const CONNECTIONS = { socket: 1_000, visitorSocket: 100 }
 
 /** A message is charged as one more message for each this many characters. */
 const MESSAGE_CHARACTERS = 2_000
 
-/** No pause is longer, because a client leaves a node that is silent for a few seconds. A flood then gets one read of 64 KiB a second. */
+/**
+ * No pause is longer, because a client leaves a node that is silent for a few seconds. A flood then
+ * gets one read of 64 KiB a second.
+ */
 const PAUSE_MS = 1_000
 
 /** The addresses whose rates are remembered. */
@@ -50,7 +62,10 @@ export class SocketLimits {
     this.#isVisitor = isVisitor
   }
 
-  /** Admits a join, which counts until `release`. @throws GatewayError ROOMS_EXCEEDED, HalleyError BUSY */
+  /**
+   * Admits a join, which counts until `release`.
+   * @throws GatewayError ROOMS_EXCEEDED, HalleyError BUSY
+   */
   admit(request: number): void {
     const isVisitor = this.#isVisitor()
     const allowed = isVisitor ? CONNECTIONS.visitorSocket : CONNECTIONS.socket
@@ -67,7 +82,10 @@ export class SocketLimits {
     this.#open.delete(request)
   }
 
-  /** Returns for how many milliseconds the socket should not be read. @param request the join that the message belongs to */
+  /**
+   * Returns for how many milliseconds the socket should not be read.
+   * @param request the join that the message belongs to
+   */
   charge(request: number | undefined, characters: number): number {
     const count = 1 + characters / MESSAGE_CHARACTERS
     const ownMs = overdraw(
@@ -87,7 +105,10 @@ function bucketOf(rate: keyof typeof ROOM_RATES): TokenBucket {
   return new TokenBucket(ROOM_RATES[rate], steadyMs())
 }
 
-/** Returns the milliseconds until the bucket is no longer overdrawn. A debt beyond the longest pause is forgiven. */
+/**
+ * Returns the milliseconds until the bucket is no longer overdrawn. A debt beyond the longest pause
+ * is forgiven.
+ */
 function overdraw(bucket: TokenBucket, rate: keyof typeof ROOM_RATES, count: number): number {
   const tokensPerMs = ROOM_RATES[rate].gain / ROOM_RATES[rate].everyMs
   const left = bucket.charge(Math.min(count, bucket.refill(steadyMs()) + PAUSE_MS * tokensPerMs))

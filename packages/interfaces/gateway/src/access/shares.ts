@@ -1,16 +1,22 @@
-// Decides when a visitor's request may begin, so that one visitor cannot take the CPU from the others. visits.ts applies the decisions.
+// Decides when a visitor's request may begin, so that one visitor cannot take the CPU from the
+// others. visits.ts applies the decisions.
 //
-// A visitor is a client whose token has only the scope `call` or `owned`. Each of its requests has a price in milliseconds of CPU (prices.ts),
-// which is charged to token buckets. Handlers and parsers cannot be interrupted, so others suffer not only from how much a visitor takes, but
-// from the size of the pieces. Hence two kinds of requests:
+// A visitor is a client whose token has only the scope `call` or `owned`. Each of its requests has
+// a price in milliseconds of CPU (prices.ts), which is charged to token buckets. Handlers and
+// parsers cannot be interrupted, so others suffer not only from how much a visitor takes, but from
+// the size of the pieces. Hence two kinds of requests:
 //
-//   light   delayed, so that the visitor takes at most a third of the time, and less while the node is busy
-//   heavy   refused once the visitor has taken a tenth of the time. It then gets 0.4 %, which is too little to show in the p99 of others
+//   light   delayed, so that the visitor takes at most a third of the time, and less while the node
+//           is busy
+//   heavy   refused once the visitor has taken a tenth of the time. It then gets 0.4 %, which is
+//           too little to show in the p99 of others
 //
-// Both rules hold only while others use the node. People who share an address are one visitor here. So a visitor's light requests never wait for
-// its heavy ones, and its connections with only light requests count as other users.
+// Both rules hold only while others use the node. People who share an address are one visitor here.
+// So a visitor's light requests never wait for its heavy ones, and its connections with only light
+// requests count as other users.
 //
-// One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help nobody.
+// One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help
+// nobody.
 import { LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
 
 /** A request above this price is heavy. */
@@ -20,17 +26,24 @@ const RATES = {
   light: { size: 30, gain: 1, everyMs: 3 },
   heavy: { size: 150, gain: 1, everyMs: 10 },
   failed: { size: 300, gain: 1, everyMs: 50 },
-  /** The runs and states of open watches. One write sets off all of them, so the allowed burst is large. */
+  /**
+   * The runs and states of open watches. One write sets off all of them, so the allowed burst is
+   * large.
+   */
   watching: { size: 1_000, gain: 1, everyMs: 3 }
 } as const satisfies Record<string, Rate>
 
-/** The penalty: once a visitor has used up `heavy`, that bucket fills this many times more slowly, until it has not been refused for PENALTY_MS. */
+/**
+ * The penalty: once a visitor has used up `heavy`, that bucket fills this many times more slowly,
+ * until it has not been refused for PENALTY_MS.
+ */
 const SLOWDOWN = 25
 const PENALTY_MS = 30_000
 
 /**
- * While the utilization of the node's thread is above this, the factor `#strain` is multiplied by STRAIN.step with each sample. Otherwise it
- * falls back towards 1. Queues form long before a thread is saturated: with 0.8, a flood made the p99 of others 18 times as long.
+ * While the utilization of the node's thread is above this, the factor `#strain` is multiplied by
+ * STRAIN.step with each sample. Otherwise it falls back towards 1. Queues form long before a thread
+ * is saturated: with 0.8, a flood made the p99 of others 18 times as long.
  */
 const BUSY = 0.5
 const STRAIN = { step: 1.5, most: 24 }
@@ -39,8 +52,8 @@ const STRAIN = { step: 1.5, most: 24 }
 const PRESENT_MS = 2_000
 
 /**
- * A visitor under a penalty is taken to hurt others for this long after their last request. It may have stalled the node, and kept their later
- * requests from being read.
+ * A visitor under a penalty is taken to hurt others for this long after their last request. It may
+ * have stalled the node, and kept their later requests from being read.
  */
 const PRESENT_IN_PENALTY_MS = 10_000
 
@@ -60,7 +73,10 @@ const TRUSTED: Visitor = ''
 export interface Visit {
   readonly visitor: Visitor
   readonly connection: object
-  /** Requests of one kind are expected to cause similar work: they name the same method, or the same owned key. */
+  /**
+   * Requests of one kind are expected to cause similar work: they name the same method, or the same
+   * owned key.
+   */
   readonly kind: string
   /** The price of reading the request. */
   readonly inputMs: number
@@ -75,7 +91,10 @@ class Account {
   readonly heavy: TokenBucket
   readonly failed: TokenBucket
   readonly watching: TokenBucket
-  /** For each kind of request that has been costly: what it has cost beyond its input. That is the expected price of the next one. */
+  /**
+   * For each kind of request that has been costly: what it has cost beyond its input. That is the
+   * expected price of the next one.
+   */
   readonly kinds = new LruMap<string, number>(KINDS)
   penaltyUntil = Number.NEGATIVE_INFINITY
 
@@ -86,7 +105,10 @@ class Account {
     this.watching = new TokenBucket(RATES.watching, now)
   }
 
-  /** Refills `heavy`, more slowly during a penalty, and returns the milliseconds until it is no longer overdrawn. */
+  /**
+   * Refills `heavy`, more slowly during a penalty, and returns the milliseconds until it is no
+   * longer overdrawn.
+   */
   heavyWaitMs(now: Millis): Millis {
     if (this.heavy.at < this.penaltyUntil)
       this.heavy.refill(Math.min(now, this.penaltyUntil), SLOWDOWN)
@@ -106,7 +128,10 @@ export class Shares {
   /** When a connection that has had only light requests got its last answer. */
   #lightAt = Number.NEGATIVE_INFINITY
 
-  /** Multiplies the charge for light work. A third of the time is too much if several flood, or if the machine is slower than the prices say. */
+  /**
+   * Multiplies the charge for light work. A third of the time is too much if several flood, or if
+   * the machine is slower than the prices say.
+   */
   #strain = 1
 
   /** @param utilization of the node's thread since the last sample, from 0 to 1 */
@@ -115,14 +140,20 @@ export class Shares {
     this.#strain = Math.min(STRAIN.most, Math.max(1, this.#strain * factor))
   }
 
-  /** Notes that a client uses the node. @param visitor undefined for a client that is not a visitor */
+  /**
+   * Notes that a client uses the node.
+   * @param visitor undefined for a client that is not a visitor
+   */
   seen(visitor: Visitor = TRUSTED, now: Millis): void {
     if (visitor !== this.#latest) this.#otherAt = this.#latestAt
     this.#latest = visitor
     this.#latestAt = now
   }
 
-  /** Decides whether and when a request may begin. The expected price is charged in advance, or requests that arrive together would all pass. */
+  /**
+   * Decides whether and when a request may begin. The expected price is charged in advance, or
+   * requests that arrive together would all pass.
+   */
   decide({ visitor, connection, kind, inputMs }: Visit, now: Millis): Decision {
     const account = this.#accountOf(visitor, now)
     const price = inputMs + (account.kinds.get(kind) ?? 0)
@@ -143,7 +174,8 @@ export class Shares {
   }
 
   /**
-   * Charges the difference between a request's real price and what was paid in advance, once the request has ended.
+   * Charges the difference between a request's real price and what was paid in advance, once the
+   * request has ended.
    * @param workMs its price beyond its input
    * @param hasFailed for a reason that the visitor could have avoided
    */
@@ -152,7 +184,8 @@ export class Shares {
     const account = this.#accountOf(visitor, now)
     const price = inputMs + workMs
     this.#remember(account, visit, workMs, now)
-    // A request that was expected to be light may turn out heavy, or the reverse. Its real price decides which bucket pays.
+    // A request that was expected to be light may turn out heavy, or the reverse. Its real price
+    // decides which bucket pays.
     const [heavyMs, paidHeavyMs] = [price > HEAVY_MS ? price : 0, paidMs > HEAVY_MS ? paidMs : 0]
     if (heavyMs !== paidHeavyMs) this.#chargeHeavy(account, visitor, heavyMs - paidHeavyMs, now)
     if (heavyMs === 0) {
@@ -169,8 +202,8 @@ export class Shares {
   }
 
   /**
-   * Charges work that an open watch has caused. Returns 0 if the watch may continue. Otherwise it has to end, and the result is the milliseconds
-   * until it may begin again.
+   * Charges work that an open watch has caused. Returns 0 if the watch may continue. Otherwise it
+   * has to end, and the result is the milliseconds until it may begin again.
    */
   watched(visit: Visit, price: number, now: Millis): Millis {
     const { visitor } = visit
@@ -198,7 +231,10 @@ export class Shares {
     else kinds.delete(kind)
   }
 
-  /** Charges the bucket `heavy`. On an otherwise idle node it is at most emptied, so that the visitor is left without a debt. */
+  /**
+   * Charges the bucket `heavy`. On an otherwise idle node it is at most emptied, so that the
+   * visitor is left without a debt.
+   */
   #chargeHeavy(account: Account, visitor: Visitor, ms: number, now: Millis): void {
     // Called only to refill the bucket.
     account.heavyWaitMs(now)

@@ -11,7 +11,10 @@ import { sourceAt } from '../connections/connections.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, type BodyLimit } from '../limits.ts'
 
-/** The heap that a value takes while its request is in flight: an empty object has 56 bytes, and is copied once. */
+/**
+ * The heap that a value takes while its request is in flight: an empty object has 56 bytes, and is
+ * copied once.
+ */
 const VALUE_HEAP_BYTES = 128
 
 /** A request with no more values is not charged. They take about as much as the request itself. */
@@ -21,7 +24,10 @@ export function bodyLimitOf({ about }: Route): BodyLimit {
   return about.bodyLimit ?? BODY_LIMITS.usual
 }
 
-/** The largest body that any route accepts from a visitor with this right. For other rights, the WebSocket's own limit is enough. */
+/**
+ * The largest body that any route accepts from a visitor with this right. For other rights, the
+ * WebSocket's own limit is enough.
+ */
 export function largestBodyOf(right: string | undefined): number {
   if (right === 'call') return BODY_LIMITS.call.bytes
   return right === 'owned' ? BODY_LIMITS.entries.bytes : Number.POSITIVE_INFINITY
@@ -41,7 +47,8 @@ export function valuesOf(route: Route, { body, query }: Call): number {
     const message = `the body has ${used} values; at most ${allowed} are allowed`
     throw new HalleyError('VALUE_TOO_LARGE', message, { used, allowed })
   }
-  // JSON in a query is not parsed yet, so its values are estimated from its commas and opening brackets.
+  // JSON in a query is not parsed yet, so its values are estimated from its commas and opening
+  // brackets.
   return query === '' ? used : used + (query.match(/[,[]|%2C|%5B/gi)?.length ?? 0)
 }
 
@@ -54,7 +61,8 @@ export class ParsedValues {
   }
 
   /**
-   * @returns a function that releases the values, which is idempotent; undefined if they are not charged
+   * @returns a function that releases the values, which is idempotent; undefined if they are not
+   *   charged
    * @throws HalleyError BUSY
    */
   hold(address: string | undefined, values: number): (() => void) | undefined {

@@ -1,4 +1,5 @@
-// The gateway's access tokens and their rights. The operator keeps them in a file, where each line has a right and a token:
+// The gateway's access tokens and their rights. The operator keeps them in a file, where each line
+// has a right and a token:
 //
 //   monitor  fcde2b2edba56bf408601fb7      # Prometheus
 //   read     2c26b46b68ffc68ff99b453c
@@ -7,9 +8,10 @@
 //   call:seats,chat  b5bb9d8014a0f9b1d61e21e7      # a web page
 //   owned    7d865e959b2466918c9863af      # another one
 //
-// A right is what the manual calls a scope. Each of the first four includes those above it. `call` is separate: it only allows calling and
-// watching the methods of the named classes. `owned` is separate too, and allows nothing but owned keys, which their signatures protect. The
-// holders of these two are called visitors.
+// A right is what the manual calls a scope. Each of the first four includes those above it. `call`
+// is separate: it only allows calling and watching the methods of the named classes. `owned` is
+// separate too, and allows nothing but owned keys, which their signatures protect. The holders of
+// these two are called visitors.
 //
 // A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.
 import { createHmac, randomBytes } from 'node:crypto'
@@ -80,7 +82,10 @@ function parseGrant(text: string): Grant | undefined {
   return right && { right }
 }
 
-/** The token that a client presented, if any. Its right is cached until the tokens are reloaded, because each lookup computes an HMAC. */
+/**
+ * The token that a client presented, if any. Its right is cached until the tokens are reloaded,
+ * because each lookup computes an HMAC.
+ */
 export class Credential {
   readonly token: string | undefined
   readonly #currentTokens: CurrentTokens
@@ -106,7 +111,10 @@ export class Credential {
     return this.#grant
   }
 
-  /** Whether the token has only the right `call` or `owned`. One that has just been removed counts as such. */
+  /**
+   * Whether the token has only the right `call` or `owned`. One that has just been removed counts
+   * as such.
+   */
   readonly isVisitor = (): boolean =>
     this.#currentTokens !== undefined && /^(?:call|owned)$/.test(this.grant?.right ?? 'call')
 

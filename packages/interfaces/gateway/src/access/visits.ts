@@ -1,11 +1,13 @@
-// Runs the requests of visitors (clients with only the scope `call` or `owned`) within their shares of the CPU. shares.ts decides; this file
-// delays or refuses the requests, and charges the work that they have caused.
+// Runs the requests of visitors (clients with only the scope `call` or `owned`) within their shares
+// of the CPU. shares.ts decides; this file delays or refuses the requests, and charges the work
+// that they have caused.
 //
-// The node publishes the price of each run of a method on the diagnostics channel METHOD_RUNS. A "meter" is the callback by which a request in
-// flight receives the prices of its own runs.
+// The node publishes the price of each run of a method on the diagnostics channel METHOD_RUNS. A
+// "meter" is the callback by which a request in flight receives the prices of its own runs.
 //
-// A price is milliseconds of CPU. `decide` charges the expected price in advance (`paidMs`), and `settle` the difference to the real one. Shares mostly apply
-// only while others use the node, so every client is reported to `seen`: as undefined if it is not a visitor.
+// A price is milliseconds of CPU. `decide` charges the expected price in advance (`paidMs`), and
+// `settle` the difference to the real one. Shares mostly apply only while others use the node, so
+// every client is reported to `seen`: as undefined if it is not a visitor.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
 import { activeMs, steadyMs } from '@halley/clock'
@@ -32,18 +34,24 @@ import {
 } from './prices.ts'
 import { type Decision, MAX_WAIT_MS, Shares, type Visit } from './shares.ts'
 
-/** A refusal is delayed by this much for each refusal that the visitor has waiting. Otherwise the visitor would send its next request at once. */
+/**
+ * A refusal is delayed by this much for each refusal that the visitor has waiting. Otherwise the
+ * visitor would send its next request at once.
+ */
 const HOLD_MS = 100
 
-/** During a longer wait than this, a WebSocket is not read, because its client can send without waiting for answers. */
+/**
+ * During a longer wait than this, a WebSocket is not read, because its client can send without
+ * waiting for answers.
+ */
 const PAUSE_MS = 50
 
 /** While visitors send requests, the utilization of the thread is sampled this often. */
 const SAMPLE_MS = 100
 
 /**
- * This much of an emitted method's price is free. The rates of room-limits.ts already limit emits, and a game at one address must be able to use
- * them in full.
+ * This much of an emitted method's price is free. The rates of room-limits.ts already limit emits,
+ * and a game at one address must be able to use them in full.
  */
 const FREE_EMIT_MS = 0.25
 
@@ -71,7 +79,10 @@ export class Visits {
   readonly #node: string
   readonly #now: () => Millis
   readonly #shares = new Shares()
-  /** The meters of the calls and watches in flight, by the fields that a MethodRun has too: whether it is a watch, the address and the path. */
+  /**
+   * The meters of the calls and watches in flight, by the fields that a MethodRun has too: whether
+   * it is a watch, the address and the path.
+   */
   readonly #meters = new Map<string, Set<Meter>>()
   readonly #users = new LruMap<string, Visitor>(JWTS)
   /** How many delayed refusals each visitor has waiting. */
@@ -91,7 +102,10 @@ export class Visits {
     return () => void unsubscribe(METHOD_RUNS, onRun)
   }
 
-  /** Runs a request, within its share if it is a visitor's. @param values the number of JSON values in its body and query */
+  /**
+   * Runs a request, within its share if it is a visitor's.
+   * @param values the number of JSON values in its body and query
+   */
   serve(call: Call, values: number, run: Run): Answer | Promise<Answer> {
     const { right, isForClass } = call.about
     if (right !== 'read' && right !== 'write' && !isForClass) return run(call)
@@ -109,7 +123,10 @@ export class Visits {
     }
   }
 
-  /** Identifies the visitor by the user of its JWT, or else by its address, and notes that it uses the node. Returns `jwt` if its user is not known yet. */
+  /**
+   * Identifies the visitor by the user of its JWT, or else by its address, and notes that it uses
+   * the node. Returns `jwt` if its user is not known yet.
+   */
   #arrive(call: Call, inputMs: number): Pick<Ticket, 'visit' | 'jwt'> {
     const { about, params, connection, address, method } = call
     const jwt =
@@ -142,14 +159,19 @@ export class Visits {
     this.#sample = { at, active }
   }
 
-  /** Waits out a delay. After a refusal it waits too, and then decides once more. Returns what was paid. @throws HalleyError BUSY */
+  /**
+   * Waits out a delay. After a refusal it waits too, and then decides once more. Returns what was
+   * paid.
+   * @throws HalleyError BUSY
+   */
   async #wait(call: Call, visit: Visit, first: Decision): Promise<number> {
     const [gone, { visitor }] = [call.signal(), visit]
     let decision = first
     if ('retryAfterMs' in decision) {
       this.#held.add(visitor, 1)
       const held = this.#held.of(visitor)
-      // Refusals that end together would bring their next requests together, and reading those stalls the node.
+      // Refusals that end together would bring their next requests together, and reading those
+      // stalls the node.
       await pause(call, Math.min(MAX_WAIT_MS, held * HOLD_MS) * (1 - Math.random() / 2))
       this.#held.add(visitor, -1)
       if (!gone.aborted) decision = this.#shares.decide(visit, this.#now())
@@ -183,7 +205,10 @@ export class Visits {
     }
   }
 
-  /** Runs an emit. It must keep its place among those of its connection, so it is never delayed. It is dropped where a request would be refused. */
+  /**
+   * Runs an emit. It must keep its place among those of its connection, so it is never delayed. It
+   * is dropped where a request would be refused.
+   */
   async #emit(call: Call, send: () => Promise<CallResult>): Promise<void> {
     const { visit } = this.#arrive(call, 0)
     const decision = this.#shares.decide(visit, this.#now())
@@ -220,7 +245,8 @@ export class Visits {
     states: AsyncIterable<State>,
     overdrawn: AbortController
   ): AsyncGenerator<State, void, void> {
-    // Until its first state, a watch is charged like a call, whose work `firstMs` adds up. Afterwards that is undefined, and work is charged as it comes.
+    // Until its first state, a watch is charged like a call, whose work `firstMs` adds up.
+    // Afterwards that is undefined, and work is charged as it comes.
     let firstMs: number | undefined = 0
     const settle = (hasFailed: boolean): void => {
       if (firstMs !== undefined) this.#shares.settle(visit, paidMs, firstMs, hasFailed, this.#now())
@@ -234,7 +260,8 @@ export class Visits {
       }
     }
     const unmeter = this.#addMeter(call, charge)
-    // The `finally` below may never run if the client is gone, because nobody then asks for the next state.
+    // The `finally` below may never run if the client is gone, because nobody then asks for the
+    // next state.
     call.signal().addEventListener('abort', unmeter)
     try {
       for await (const state of states) {
@@ -264,7 +291,10 @@ export class Visits {
     }
   }
 
-  /** Passes the price of a run to its request. If several requests match, they are charged in turn, as the instance runs them in turn. */
+  /**
+   * Passes the price of a run to its request. If several requests match, they are charged in turn,
+   * as the instance runs them in turn.
+   */
   #meter({ node, address, path, isWatch, ms }: MethodRun): void {
     const meters =
       node === this.#node ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined

@@ -1,4 +1,5 @@
-// Decodes the bodies of HTTP requests to text. Two types are accepted: JSON, and an object's code as JavaScript.
+// Decodes the bodies of HTTP requests to text. Two types are accepted: JSON, and an object's code
+// as JavaScript.
 import type { IncomingHttpHeaders } from 'node:http'
 import { decodeText, outlineOf } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -13,7 +14,8 @@ const TYPES = {
 } as const
 
 export function decodeBodies(app: FastifyInstance): void {
-  // Fastify rejects a Content-Type with spaces around `=`, or with a harmless malformed parameter. Only the charset matters here.
+  // Fastify rejects a Content-Type with spaces around `=`, or with a harmless malformed parameter.
+  // Only the charset matters here.
   app.addHook('onRequest', ({ headers, routeOptions }, _, done) => {
     const [given = '', ...parameters] = headers['content-type']?.split(';') ?? []
     const assumed = routeOptions.config.about?.assumedType
@@ -42,7 +44,8 @@ export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body
     throw unsupported(
       'the body is not UTF-8; send it in UTF-8, as PowerShell does if Content-Type says charset=utf-8'
     )
-  // A route that expects JSON parses the text whatever its type. So the values of "code" are counted too, if it begins like JSON.
+  // A route that expects JSON parses the text whatever its type. So the values of "code" are
+  // counted too, if it begins like JSON.
   return {
     type: kind,
     text,

@@ -1,5 +1,5 @@
-// The state and helpers of one listening address, which its three adapters share: HTTP through fastify, the fast path for simple requests,
-// and WebSockets. ../call.ts has an overview.
+// The state and helpers of one listening address, which its three adapters share: HTTP through
+// fastify, the fast path for simple requests, and WebSockets. ../call.ts has an overview.
 import type { ServerResponse } from 'node:http'
 import type { AccessRules } from '../access/admit.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
@@ -25,7 +25,10 @@ export function disconnectSignal(response: ServerResponse): AbortSignal {
   return gone.signal
 }
 
-/** The `Retry-After` of an HTTP answer that has none of its own, in seconds. Undefined unless the status is a temporary refusal. */
+/**
+ * The `Retry-After` of an HTTP answer that has none of its own, in seconds. Undefined unless the
+ * status is a temporary refusal.
+ */
 export function defaultRetryAfter(status: number): string | undefined {
   return status === 429 || status === 503 ? '1' : undefined
 }

@@ -1,13 +1,18 @@
-// Streams a watch (the successive states of an object) over HTTP as server-sent events, which browsers read with `EventSource`.
+// Streams a watch (the successive states of an object) over HTTP as server-sent events, which
+// browsers read with `EventSource`.
 //
-//   retry: 2345                                  milliseconds before the client reconnects after a broken connection
+//   retry: 2345                                  milliseconds before the client reconnects after a
+//                                                broken connection
 //
-//   id: AaqqqqqqqqqqAg.1b2c3d4e                  the client sends this as Last-Event-ID when it reconnects
+//   id: AaqqqqqqqqqqAg.1b2c3d4e                  the client sends this as Last-Event-ID when it
+//                                                reconnects
 //   data: {"found":true,"value":"blue",…}
 //
-//   :                                            every 15 s, so that proxies keep the connection open
+//   :                                            every 15 s, so that proxies keep the connection
+//                                                open
 //
-// A slow reader skips states. Its connection buffers at most two, because the next one is only fetched when there is room.
+// A slow reader skips states. Its connection buffers at most two, because the next one is only
+// fetched when there is room.
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
@@ -32,7 +37,8 @@ export async function asEventStream(
   // The headers wait for the first state, so that a refused watch gets an error status.
   const first = await changes.next()
   if (first.done) throw new HalleyError('STOPPING', 'this node is shutting down')
-  // A watch may be silent for long, so it would notice late that its client has left. It ends at the FIN.
+  // A watch may be silent for long, so it would notice late that its client has left. It ends at
+  // the FIN.
   const { socket } = request
   if (socket.readableEnded) socket.destroy()
   else socket.once('end', () => socket.destroy())
@@ -84,7 +90,8 @@ async function* withHeartbeats(
   ms: number
 ): AsyncGenerator<State | undefined, void, void> {
   for (;;) {
-    // The wait for the next change or the next heartbeat is built by hand, because Promise.race would leak memory for each timer until the next change.
+    // The wait for the next change or the next heartbeat is built by hand, because Promise.race
+    // would leak memory for each timer until the next change.
     const next = changes.next()
     let hasArrived = false
     let wake = (): void => {}
@@ -107,7 +114,10 @@ async function* withHeartbeats(
   }
 }
 
-/** Charges each text to the connection until it is read, and closes a connection whose client stops reading. */
+/**
+ * Charges each text to the connection until it is read, and closes a connection whose client stops
+ * reading.
+ */
 async function* metered(
   texts: AsyncIterable<string>,
   connections: Connections,

@@ -1,5 +1,6 @@
-// The adapter for HTTP requests. Fastify matches the path and reads the body; this file turns fastify's request into a Call, runs the
-// route, and turns the Answer into fastify's reply. ../call.ts defines both types.
+// The adapter for HTTP requests. Fastify matches the path and reads the body; this file turns
+// fastify's request into a Call, runs the route, and turns the Answer into fastify's reply.
+// ../call.ts defines both types.
 //
 // The hooks take `done` instead of being `async`, which saves a promise for each hook and request.
 import {
@@ -43,7 +44,8 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
   app.setGenReqId(({ headers }) => chooseRequestId(headers, endpoint.nextId()))
   app.addHook('onRequest', (request, reply, done) => {
     const { id, raw, headers, routeOptions } = request
-    // An object can change at any moment, so HTTP caches must not store answers. A client can still revalidate with the ETag.
+    // An object can change at any moment, so HTTP caches must not store answers. A client can still
+    // revalidate with the ETag.
     reply.header('cache-control', 'no-store')
     if (!endpoint.isStopping()) reply.header(REQUEST_ID_HEADER, id)
     const need = needOf(routeOptions.config.about, splitUrl(request.url).query, paramsOf(request))

@@ -1,5 +1,6 @@
-// The part of the HTTP adapter for classes that answer HTTP themselves (routes/incoming.ts). Their requests are passed on as they came: with any
-// method, below any path, and with a body of any type, which is not decoded.
+// The part of the HTTP adapter for classes that answer HTTP themselves (routes/incoming.ts). Their
+// requests are passed on as they came: with any method, below any path, and with a body of any
+// type, which is not decoded.
 import { HTTP_METHOD, REQUEST_METHODS } from '@halley/model'
 import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
 import { Credential, type CurrentTokens } from '../access/tokens.ts'
@@ -7,7 +8,8 @@ import type { Body, Call } from '../call.ts'
 
 export function serveIncoming(app: FastifyInstance, options: RouteOptions): void {
   void app.register(async (scope) => {
-    // Fastify refuses some content types, so it is shown a neutral one. The class gets the real header from `rawHeaders`.
+    // Fastify refuses some content types, so it is shown a neutral one. The class gets the real
+    // header from `rawHeaders`.
     scope.addHook('onRequest', ({ headers }, _, done) => {
       headers['content-type'] = 'application/octet-stream'
       done()
@@ -26,7 +28,10 @@ export function serveIncoming(app: FastifyInstance, options: RouteOptions): void
   })
 }
 
-/** The call with the URL and the headers that the client sent, except those that hold one of the gateway's tokens. */
+/**
+ * The call with the URL and the headers that the client sent, except those that hold one of the
+ * gateway's tokens.
+ */
 export function withOriginal(call: Call, request: FastifyRequest, tokens: CurrentTokens): Call {
   const { protocol, host, url, raw } = request
   const isOurs = (name: string, authorization: string): boolean =>

@@ -1,15 +1,19 @@
-// Writes answers to a WebSocket. Answers that are ready in the same iteration of the event loop are sent in one write.
+// Writes answers to a WebSocket. Answers that are ready in the same iteration of the event loop are
+// sent in one write.
 //
-// A browser shows a message only when all of it has arrived, and does not report upload progress. To tell a slow link from a dead one, a
-// client can ask for the subprotocol `halley.pieces`. It then receives:
+// A browser shows a message only when all of it has arrived, and does not report upload progress.
+// To tell a slow link from a dead one, a client can ask for the subprotocol `halley.pieces`. It
+// then receives:
 //
 //   +{"id":1,"status":200,"bo      a piece of a long answer
 //   =dy":{"value":"…"}}            the last piece
-//   +                              an empty piece: at the start, and while a long request is arriving
+//   +                              an empty piece: at the start, and while a long request is
+//                                  arriving
 //   {"id":2,"status":202,…}        a method has run, and will reply later
 //
-// The node has to tell a slow client from a dead one too, and a ping waits behind all that was written before it. So pings are spread over the
-// answers, also between the fragments of a long one. A client that reads then sends pongs all the time.
+// The node has to tell a slow client from a dead one too, and a ping waits behind all that was
+// written before it. So pings are spread over the answers, also between the fragments of a long
+// one. A client that reads then sends pongs all the time.
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { WebSocket } from 'ws'
@@ -25,7 +29,10 @@ const PROGRESS_MS = 500
 /** A piece of ASCII takes a second at 64 kbit/s. */
 const PIECE_CHARACTERS = 8_192
 
-/** More answers do not wait for the end of the iteration. As text they are on the heap, and as frames not. */
+/**
+ * More answers do not wait for the end of the iteration. As text they are on the heap, and as
+ * frames not.
+ */
 const QUEUED_CHARACTERS = 1024 * 1024
 
 /** The longest header of a frame below 64 KiB. */
@@ -36,10 +43,16 @@ const FRAME = { final: 0x80, continuation: 0x00, text: 0x01, ping: 0x09 }
 
 const PING = Buffer.from([FRAME.final | FRAME.ping, 0])
 
-/** The most bytes of answers between two pings. They take 4 s at 64 kbit/s, and a client in a room may be silent for 7 s. */
+/**
+ * The most bytes of answers between two pings. They take 4 s at 64 kbit/s, and a client in a room
+ * may be silent for 7 s.
+ */
 const PING_BYTES = 32_768
 
-/** The answers that wait to be written to one WebSocket. It has nothing to do with the outbox of an ordered object. */
+/**
+ * The answers that wait to be written to one WebSocket. It has nothing to do with the outbox of an
+ * ordered object.
+ */
 export class Outbox {
   readonly #socket: WebSocket
   /** The TCP or TLS socket under the WebSocket. */
@@ -124,13 +137,17 @@ export class Outbox {
       this.#connections.hold(this.#connection, -frames.length)
       for (const resolve of waiting) resolve()
     }
-    // So far the characters were charged. The charge now becomes that of the bytes, of which a character takes up to three.
+    // So far the characters were charged. The charge now becomes that of the bytes, of which a
+    // character takes up to three.
     this.#connections.hold(this.#connection, frames.length - characters)
     if (this.isOpen) this.#transport.write(frames, done)
     else done()
   }
 
-  /** Encodes messages as frames (RFC 6455, section 5.2). `ws` would use two writes for each, which doubles its cost per answer. */
+  /**
+   * Encodes messages as frames (RFC 6455, section 5.2). `ws` would use two writes for each, which
+   * doubles its cost per answer.
+   */
   #toFrames(texts: readonly string[]): Buffer {
     const fragments = texts.flatMap(toFragments)
     const room = fragments.reduce((sum, { length }) => sum + PING.length + HEAD_BYTES + length, 0)
@@ -151,7 +168,9 @@ export class Outbox {
   }
 }
 
-/** Sends the error and closes the connection. Further input is discarded before `ws` can buffer it. */
+/**
+ * Sends the error and closes the connection. Further input is discarded before `ws` can buffer it.
+ */
 export function closeWithError(
   socket: WebSocket,
   transport: Socket,

@@ -1,4 +1,5 @@
-// The rooms that a client has joined over one WebSocket. A join is a request that stays in flight until the client has left:
+// The rooms that a client has joined over one WebSocket. A join is a request that stays in flight
+// until the client has left:
 //
 //   → {"id": 1, "method": "POST", "path": "/v1/rooms/board/plans", "body": {"presence": {"x": 0}}}
 //   ← {"id": 1, "status": 200, "more": true, "body": {"updates": [{"type": "joined", "id": …, "peers": […]}]}}
@@ -7,8 +8,8 @@
 //   → {"to": 1, "body": {"leave": true}}
 //   ← {"id": 1, "status": 200, "body": {"updates": [{"type": "left", "reason": "left"}]}}
 //
-// Most of a room's cost is writing to its sockets. So an update is encoded once for all its listeners, and the updates of a few
-// milliseconds go to a socket in one write.
+// Most of a room's cost is writing to its sockets. So an update is encoded once for all its
+// listeners, and the updates of a few milliseconds go to a socket in one write.
 import { steadyMs } from '@halley/clock'
 import {
   boxedFromJson,
@@ -28,13 +29,19 @@ import { invalid, parseStrictJson } from '../parsing/read-request.ts'
 import { checkCallable } from '../routes/methods.ts'
 import type { Outbox } from './socket-frames.ts'
 
-/** What all WebSockets of one listening address share: the rate limits of client addresses, and the timer that flushes updates. */
+/**
+ * What all WebSockets of one listening address share: the rate limits of client addresses, and the
+ * timer that flushes updates.
+ */
 export class Rooms {
   readonly addresses = addressLimits()
   readonly #due = new Set<Member>()
   #flushedMs = Number.NEGATIVE_INFINITY
 
-  /** Schedules the write of a connection's updates. After a quiet time they leave at once, and otherwise with the next flush. */
+  /**
+   * Schedules the write of a connection's updates. After a quiet time they leave at once, and
+   * otherwise with the next flush.
+   */
   flushSoon(member: Member): void {
     if (this.#due.add(member).size > 1) return
     const waitMs = this.#flushedMs + GATEWAY_LIMITS.roomFlushMs - steadyMs()
@@ -104,7 +111,10 @@ export class SocketRooms implements JoinedRooms {
     })
   }
 
-  /** Passes a message to the connection that `request` has opened. The message may cross the end of that connection, so an unknown request is no error. */
+  /**
+   * Passes a message to the connection that `request` has opened. The message may cross the end of
+   * that connection, so an unknown request is no error.
+   */
   receive(request: number, body: Body | undefined): void {
     this.#slow(request, body?.text.length ?? 0)
     if (body !== undefined) this.#members.get(request)?.receive(body)
@@ -119,14 +129,18 @@ export class SocketRooms implements JoinedRooms {
     for (const member of this.#members.values()) member.leave('lost')
   }
 
-  /** Charges a message to the rate limits, and stops reading the socket for a while if they are exceeded. */
+  /**
+   * Charges a message to the rate limits, and stops reading the socket for a while if they are
+   * exceeded.
+   */
   #slow(request: number | undefined, characters: number): void {
     const pauseMs = this.#socket.limits.charge(request, characters)
     if (pauseMs === 0 || this.#isPaused) return
     this.#isPaused = true
     const resume = this.#socket.pauseReading()
     setImmediate(() => {
-      // The other messages of the last read have been charged since, so the pause is computed again.
+      // The other messages of the last read have been charged since, so the pause is computed
+      // again.
       const leftMs = this.#socket.limits.charge(request, 0)
       setTimeout(() => {
         this.#isPaused = false
@@ -167,11 +181,17 @@ class Member {
       signal.addEventListener('abort', () => this.leave(this.connection.hasGrace ? 'lost' : 'left'))
   }
 
-  /** Calls a method, and flushes the room's events first, so that those of the call arrive before its answer if the node has them by then. */
+  /**
+   * Calls a method, and flushes the room's events first, so that those of the call arrive before
+   * its answer if the node has them by then.
+   */
   readonly call: RoomConnection['call'] = (...args) =>
     this.connection.call(...args).finally(() => this.flush())
 
-  /** Leaves the room. The client waits only `roomLeaveMs` for that, because without a majority the node cannot commit the departure. */
+  /**
+   * Leaves the room. The client waits only `roomLeaveMs` for that, because without a majority the
+   * node cannot commit the departure.
+   */
   leave(reason: 'left' | 'lost' | 'expired'): void {
     if (this.#isLeaving || this.#hasEnded) return
     this.#isLeaving = true
@@ -180,7 +200,10 @@ class Member {
     void this.ended.promise.then(() => clearTimeout(timer))
   }
 
-  /** Handles a message of the client. Messages get no answer that could refuse them, so an invalid one ends the connection. */
+  /**
+   * Handles a message of the client. Messages get no answer that could refuse them, so an invalid
+   * one ends the connection.
+   */
   receive({ text, values }: Body): void {
     if (this.#isLeaving || this.#hasEnded) return
     try {
@@ -228,8 +251,8 @@ class Member {
   }
 
   /**
-   * Replaces the connection's JWT. If the node refuses the new one, the old one stays, and the client is told when it expires. Renewals are
-   * rate-limited, because each verifies a signature.
+   * Replaces the connection's JWT. If the node refuses the new one, the old one stays, and the
+   * client is told when it expires. Renewals are rate-limited, because each verifies a signature.
    */
   #renew(jwt: string): void {
     if (this.#isRenewing) return
@@ -267,7 +290,10 @@ class Member {
   }
 }
 
-/** The error of a failed join. It has the `reason` in its details: a method can throw any code, so only that tells the client whether to join again. */
+/**
+ * The error of a failed join. It has the `reason` in its details: a method can throw any code, so
+ * only that tells the client whether to join again.
+ */
 function refusalOf(error: Error | undefined, reason: Left['reason']): Error {
   if (error === undefined)
     return new HalleyError('NOT_JOINED', 'the join was abandoned', { reason })
@@ -279,7 +305,10 @@ function wrongMessage(): ModelError {
   return invalid('a message to a room has one of: presence, emit, jwt, leave')
 }
 
-/** Cache of each update's JSON, for clients that take dates, maps and sets in their typed forms (routes/json-forms.ts) and for the others. */
+/**
+ * Cache of each update's JSON, for clients that take dates, maps and sets in their typed forms
+ * (routes/json-forms.ts) and for the others.
+ */
 const TEXTS = { typed: new WeakMap<RoomUpdate, string>(), plain: new WeakMap<RoomUpdate, string>() }
 
 function textOf(update: RoomUpdate, takesTypes: boolean): string {
@@ -292,7 +321,9 @@ function textOf(update: RoomUpdate, takesTypes: boolean): string {
   return text
 }
 
-/** Peers are converted one at a time, while they are written. Decoded, all could exhaust the heap. */
+/**
+ * Peers are converted one at a time, while they are written. Decoded, all could exhaust the heap.
+ */
 function jsonOf(update: RoomUpdate, convert: (value: Value) => unknown): unknown {
   const deferred = (peer: unknown) => ({ toJSON: () => convert(peer as Value) })
   if (update.type === 'joined') return { ...update, peers: update.peers.map(deferred) }

@@ -1,5 +1,6 @@
-// The adapter for one WebSocket, which suits web pages and clients that send many requests. A message describes a request in HTTP's terms
-// and runs the same route, so rights, limits and errors are the same as over HTTP.
+// The adapter for one WebSocket, which suits web pages and clients that send many requests. A
+// message describes a request in HTTP's terms and runs the same route, so rights, limits and errors
+// are the same as over HTTP.
 //
 //   → {"token": "486ea46224d1bb4f"}                                    first, if the gateway requires tokens
 //   → {"id": 1, "method": "GET", "path": "/v1/objects/colour"}
@@ -11,12 +12,16 @@
 //
 // socket-rooms.ts shows the messages of rooms.
 //
-// An answer without an id carries the error that ends the connection. It does not say whether the requests in flight have taken effect.
+// An answer without an id carries the error that ends the connection. It does not say whether the
+// requests in flight have taken effect.
 //
-// If tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
+// If tokens are required, a connection lasts only while it has a valid one. It has a few seconds
+// and kilobytes to send the first.
 //
-// `connections` (../connections/connections.ts) enforces the limits that all clients share. A connection is "trusted" once it has shown a valid token, a
-// "slot" is one of the `--http-connections` places for clients, and `hold` charges memory to it. The `Outbox` here only writes this socket's answers.
+// `connections` (../connections/connections.ts) enforces the limits that all clients share. A
+// connection is "trusted" once it has shown a valid token, a "slot" is one of the
+// `--http-connections` places for clients, and `hold` charges memory to it. The `Outbox` here only
+// writes this socket's answers.
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { Quota } from '@halley/model'
@@ -49,13 +54,19 @@ const PONG_HEAD_BYTES = 6
 /** A request in flight. */
 class Pending {
   readonly id: number
-  /** The right that the request needs for as long as it runs. A write that has started cannot be undone, so it needs none. */
+  /**
+   * The right that the request needs for as long as it runs. A write that has started cannot be
+   * undone, so it needs none.
+   */
   readonly needs: Need
   isCancelled = false
   isPing = false
   /** It counts towards the limit on watches, and not towards that on requests. */
   isWatch = false
-  /** The request's route has begun, and may have run a handler. It stays false for a watch or a join. */
+  /**
+   * The request's route has begun, and may have run a handler. It stays false for a watch or a
+   * join.
+   */
   mayHaveActed = false
   #aborter: AbortController | undefined
 
@@ -78,7 +89,9 @@ class Pending {
 
 /** The HTTP request that opened the WebSocket. */
 interface Opening extends Pick<Call, 'id' | 'address'> {
-  /** All requests on the WebSocket count as having the header `Halley-Types` (routes/json-forms.ts). */
+  /**
+   * All requests on the WebSocket count as having the header `Halley-Types` (routes/json-forms.ts).
+   */
   readonly takesTypes: boolean
 }
 
@@ -176,7 +189,8 @@ export class Session {
       const message = readMessage(text)
       const { token, cancel, to, id } = message
       const earlier = id === undefined ? undefined : this.#inFlight.get(id)
-      // The client in a stored page may give all its pings one id, and a stalled link delivers two at once.
+      // The client in a stored page may give all its pings one id, and a stalled link delivers two
+      // at once.
       if (earlier !== undefined && !(earlier.isPing && message.path === PING_PATH))
         throw invalid(`the request ${id} is still in flight; give each one its own id`)
       if (token !== undefined) this.#useToken(token)
@@ -264,7 +278,8 @@ export class Session {
   /** Checks the limits that only a WebSocket has. */
   #checkLimits(route: Route | undefined, method: string, path: string): void {
     const endpoint = this.#endpoint
-    // During a shutdown, `admit` refuses everything with STOPPING, which sends the client to another node.
+    // During a shutdown, `admit` refuses everything with STOPPING, which sends the client to
+    // another node.
     if (endpoint.isStopping()) return
     const allowed = GATEWAY_LIMITS.socketRequests
     if (this.#inFlight.size - this.#watches > allowed)
@@ -326,7 +341,10 @@ export class Session {
     }
   }
 
-  /** Sends each state of a watched object as an answer with `more`. The next state is only fetched when the client has room for it. */
+  /**
+   * Sends each state of a watched object as an answer with `more`. The next state is only fetched
+   * when the client has room for it.
+   */
   async #stream(pending: Pending, changes: AsyncIterable<State>, { headers }: Call): Promise<void> {
     // After a reconnect, the client may already have the first state.
     let known = headers['last-event-id']
@@ -401,7 +419,8 @@ export class Session {
   #countBytes(bytes: number): void {
     const { connections } = this.#endpoint
     const isTrusted = connections.isTrusted(this.#connection)
-    // A read that completes a message releases the charge. Pongs belong to no message, and a client that only watches sends nothing else.
+    // A read that completes a message releases the charge. Pongs belong to no message, and a client
+    // that only watches sends nothing else.
     const arriving = this.#hasMessage
       ? 0
       : Math.max(0, this.#arrivingBytes + bytes - this.#pongBytes)
@@ -420,12 +439,16 @@ export class Session {
     connections.hold(this.#connection, change)
     if (!isTrusted && this.#arrivingBytes > GATEWAY_LIMITS.strangerBytes)
       this.#fail(this.#credential.invalid())
-    // A message that is too long for the token is refused before it is complete, because merely receiving it takes milliseconds.
+    // A message that is too long for the token is refused before it is complete, because merely
+    // receiving it takes milliseconds.
     else if (this.#arrivingBytes > this.#bodyBytes + GATEWAY_LIMITS.headerBytes)
       this.#fail(bodyTooLarge(this.#bodyBytes))
   }
 
-  /** Closes an idle connection. A busy one is pinged, and cut off if the client has not responded by the next check. */
+  /**
+   * Closes an idle connection. A busy one is pinged, and cut off if the client has not responded by
+   * the next check.
+   */
   check(nowMs: number): void {
     if (this.#inFlight.size === 0) {
       if (nowMs - this.#connection.lastMs > GATEWAY_LIMITS.keepAliveMs)
@@ -437,8 +460,9 @@ export class Session {
   }
 
   /**
-   * Called every second. Other clients in a room should soon learn that a client is gone, so a silent one is cut off within seconds. Calls are
-   * counted instead of time, because this node may have been paused.
+   * Called every second. Other clients in a room should soon learn that a client is gone, so a
+   * silent one is cut off within seconds. Calls are counted instead of time, because this node may
+   * have been paused.
    */
   checkRooms(): void {
     if (this.#rooms.isEmpty) return
@@ -452,7 +476,10 @@ export class Session {
     this.#closeIfDue()
   }
 
-  /** Closes the connection if nothing is in flight, and either its token was revoked or the gateway is stopping. */
+  /**
+   * Closes the connection if nothing is in flight, and either its token was revoked or the gateway
+   * is stopping.
+   */
   #closeIfDue(): void {
     if (this.#inFlight.size > 0) return
     if (this.#revoked !== undefined) this.#fail(this.#revoked)

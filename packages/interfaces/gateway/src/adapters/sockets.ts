@@ -1,5 +1,5 @@
-// Opens and closes the WebSockets of one address. The opening request is admitted like any other HTTP request; socket-session.ts then
-// serves the messages.
+// Opens and closes the WebSockets of one address. The opening request is admitted like any other
+// HTTP request; socket-session.ts then serves the messages.
 
 import { type IncomingMessage, type RequestListener, type Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -46,7 +46,8 @@ export class Sockets {
     const { connections } = endpoint
     this.#endpoint = endpoint
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-      // Node 26 passes a stand-in for the socket while the request's body is incomplete. No WebSocket client sends a body.
+      // Node 26 passes a stand-in for the socket while the request's body is incomplete. No
+      // WebSocket client sends a body.
       if (socket !== request.socket) return void socket.destroy()
       const connection = connections.of(socket)
       this.#heads.set(request, head)
@@ -74,7 +75,10 @@ export class Sockets {
     })
   }
 
-  /** Browsers hide an HTTP refusal from the page, so the WebSocket is opened, and then closed with the error. */
+  /**
+   * Browsers hide an HTTP refusal from the page, so the WebSocket is opened, and then closed with
+   * the error.
+   */
   refuse(reply: FastifyReply, error: ErrorAnswer): void {
     this.#upgrade(reply, (socket, transport) => closeWithError(socket, transport, error))
   }
@@ -97,7 +101,8 @@ export class Sockets {
       raw.socket,
       this.#heads.get(raw) ?? Buffer.alloc(0),
       (socket) => {
-        // After an error, such as an oversized message, `ws` tells the client and closes the connection.
+        // After an error, such as an oversized message, `ws` tells the client and closes the
+        // connection.
         socket.on('error', (error) => connections.report(connection, error))
         use(socket, raw.socket)
       }

@@ -1,5 +1,5 @@
-// Groups items, such as connections, by the client address (the source) that holds them. When a shared limit is reached, connections.ts
-// uses this to evict from the source that holds the most.
+// Groups items, such as connections, by the client address (the source) that holds them. When a
+// shared limit is reached, connections.ts uses this to evict from the source that holds the most.
 import type { Source } from '@halley/model'
 
 export class BySource<T> {

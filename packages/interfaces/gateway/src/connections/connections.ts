@@ -1,16 +1,19 @@
-// Tracks the connections of one HTTP address from the moment they are accepted, and enforces the limits that they share. Limits apply per
-// source: an IPv4 address or an IPv6 /64.
+// Tracks the connections of one HTTP address from the moment they are accepted, and enforces the
+// limits that they share. Limits apply per source: an IPv4 address or an IPv6 /64.
 //
 //   accepted ──▶ lobby ── has a token, if tokens are required, and a slot is available ──▶ holds a slot
 //
-// There are `--http-connections` slots for clients. Requests for objects need a slot. If all are taken, a new client gets the slot of
-// a connection that has been idle for a second, or else one from the source with the most slots. Failing that, it gets CONNECTIONS_FULL.
-// Requests that monitor or operate the node are served in the lobby, so they get through while the node is busy.
+// There are `--http-connections` slots for clients. Requests for objects need a slot. If all are
+// taken, a new client gets the slot of a connection that has been idle for a second, or else one
+// from the source with the most slots. Failing that, it gets CONNECTIONS_FULL. Requests that
+// monitor or operate the node are served in the lobby, so they get through while the node is busy.
 //
-// The lobby holds connections without a slot. When it is full, the source with the most connections in it loses its oldest one.
+// The lobby holds connections without a slot. When it is full, the source with the most connections
+// in it loses its oldest one.
 //
-// Memory. Requests and unread answers are charged to their source. Near the limit, further requests from that source are refused. Above
-// the limit, the source that holds the most loses its largest connection.
+// Memory. Requests and unread answers are charged to their source. Near the limit, further requests
+// from that source are refused. Above the limit, the source that holds the most loses its largest
+// connection.
 import type { Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
@@ -48,7 +51,10 @@ export interface ConnectionOptions {
 }
 
 export interface Connection extends Stranger {
-  /** Whether the connection comes from a listed proxy. Its source is then the client of its latest request. */
+  /**
+   * Whether the connection comes from a listed proxy. Its source is then the client of its latest
+   * request.
+   */
   readonly isProxied: boolean
   /** When it connected, or received its last answer. */
   lastMs: number
@@ -68,7 +74,10 @@ export class Connections {
   readonly #bySocket = new WeakMap<Socket, Connection>()
   readonly #inSlots = new BySource<Connection>()
   readonly #lobby = new BySource<Connection>()
-  /** The connections that have yet to present a required token. Each has a few seconds and a few kilobytes for that. */
+  /**
+   * The connections that have yet to present a required token. Each has a few seconds and a few
+   * kilobytes for that.
+   */
   readonly #strangers = new Strangers<Connection>((connection, why) => this.drop(connection, why))
   #hasLoggedFull = false
 
@@ -86,8 +95,9 @@ export class Connections {
     server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
       this.#strangers.listen(this.of(socket), socket)
     )
-    // A server that stops closes its idle connections. But Node.js also takes a connection for idle while its answer is still being sent. So the
-    // closing is put off until no request is in flight.
+    // A server that stops closes its idle connections. But Node.js also takes a connection for idle
+    // while its answer is still being sent. So the closing is put off until no request is in
+    // flight.
     const closeIdle = server.closeIdleConnections.bind(server)
     server.closeIdleConnections = () => {
       if (this.#all.values().every(({ requests }) => requests === 0)) closeIdle()
@@ -129,7 +139,10 @@ export class Connections {
     this.close(connection)
   }
 
-  /** Counts and logs an error that ends a connection. A client that merely disconnects is not an error. */
+  /**
+   * Counts and logs an error that ends a connection. A client that merely disconnects is not an
+   * error.
+   */
   report({ source, isClosed }: Pick<Connection, 'source' | 'isClosed'>, error: unknown): void {
     const { code = '', reason, message = String(error) } = Object(error)
     if (isClosed || ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code)) return
@@ -171,7 +184,10 @@ export class Connections {
     return !this.#strangers.has(connection)
   }
 
-  /** Gives the connection a slot, if necessary by taking one from the source that has the most. @throws GatewayError CONNECTIONS_FULL */
+  /**
+   * Gives the connection a slot, if necessary by taking one from the source that has the most.
+   * @throws GatewayError CONNECTIONS_FULL
+   */
   takeSlot(connection: Connection): void {
     if (this.takeSlotIfFree(connection)) return
     const { counts, notice } = this.#options
@@ -197,7 +213,10 @@ export class Connections {
     throw new GatewayError('CONNECTIONS_FULL', message, { allowed, retryAfterMs: 1_000 })
   }
 
-  /** Gives the connection a slot if one is free, or held by an idle connection. @returns whether it has a slot */
+  /**
+   * Gives the connection a slot if one is free, or held by an idle connection.
+   * @returns whether it has a slot
+   */
   takeSlotIfFree(connection: Connection): boolean {
     if (connection.hasSlot || connection.isClosed) return true
     if (!this.#hasFreeSlot()) {
@@ -216,7 +235,10 @@ export class Connections {
 
   // ── memory ──
 
-  /** Charges memory to a connection, which may close it or another one. A negative amount releases memory. */
+  /**
+   * Charges memory to a connection, which may close it or another one. A negative amount releases
+   * memory.
+   */
   hold(connection: Connection, bytes: number): void {
     if (connection.isClosed) return
     const { memory } = this.#options
@@ -233,8 +255,8 @@ export class Connections {
 
   /**
    * Charges the body of a response until it has been sent.
-   * @returns what to send. A long text is encoded here, because Node.js would keep both the text and its bytes until the client has read
-   * them.
+   * @returns what to send. A long text is encoded here, because Node.js would keep both the text
+   *   and its bytes until the client has read them.
    */
   holdFor(response: ServerResponse, text: string | Buffer): string | Buffer {
     if (text.length < GATEWAY_LIMITS.unchargedBytes) return text
@@ -291,7 +313,8 @@ export class Connections {
     socket.once('close', () => this.close(connection))
   }
 
-  // Links each TLS socket to its connection. Node.js does not expose the TCP socket under a TLS socket, but both have the same endpoints.
+  // Links each TLS socket to its connection. Node.js does not expose the TCP socket under a TLS
+  // socket, but both have the same endpoints.
   #followHandshakes(server: TlsServer): void {
     const handshakes = new Map<string, Connection>()
     const endpointsOf = (socket: Socket) =>
@@ -328,7 +351,10 @@ export class Connections {
   }
 }
 
-/** @param given as a socket or X-Forwarded-For shows it. Everything that is not an address counts as one source. */
+/**
+ * @param given as a socket or X-Forwarded-For shows it. Everything that is not an address counts as
+ *   one source.
+ */
 export function sourceAt(given?: string): Source {
   const address = clientAddress(given)
   return address === undefined ? 'an unknown address' : sourceOf(address)

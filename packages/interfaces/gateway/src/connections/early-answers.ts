@@ -1,8 +1,10 @@
-// Delivers answers to requests that are still being sent, such as the error for an oversized body or an unknown path.
+// Delivers answers to requests that are still being sent, such as the error for an oversized body
+// or an unknown path.
 //
-// The answer is sent at once, but the connection is closed only after the rest of the request has been read and discarded (drained). If a
-// server closes a connection on which data is still arriving, the client's TCP stack discards the answer (RFC 9112, section 9.6).
-// A client that exceeds the drain limits of GATEWAY_LIMITS is disconnected anyway.
+// The answer is sent at once, but the connection is closed only after the rest of the request has
+// been read and discarded (drained). If a server closes a connection on which data is still
+// arriving, the client's TCP stack discards the answer (RFC 9112, section 9.6). A client that
+// exceeds the drain limits of GATEWAY_LIMITS is disconnected anyway.
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
@@ -11,7 +13,8 @@ import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Connections } from './connections.ts'
 
 export function deliverEarlyAnswers(app: FastifyInstance, connections: Connections): void {
-  // A client that sends `Expect: 100-continue` waits before it sends the body. It is told to continue when a route begins to read the body.
+  // A client that sends `Expect: 100-continue` waits before it sends the body. It is told to
+  // continue when a route begins to read the body.
   app.server.on('checkContinue', (request, response) => {
     request.once('resume', () => {
       if (!response.headersSent) response.writeContinue()
@@ -39,7 +42,9 @@ async function* answerThenDrain(
   await drained(request, request.socket)
 }
 
-/** Reads and discards the rest of a request. Resolves at its end, or when a drain limit is reached. */
+/**
+ * Reads and discards the rest of a request. Resolves at its end, or when a drain limit is reached.
+ */
 export function drained(source: Readable, socket: Socket): Promise<void> {
   // The HTTP server closes a connection when its socket times out.
   socket.setTimeout(GATEWAY_LIMITS.drainIdleMs)

@@ -1,5 +1,6 @@
 // Tells a client that has closed only its sending side, and still wants its answers (RFC 9112,
-// section 9.6), from one that is gone. Both send a FIN, but only the second answers data with a reset.
+// section 9.6), from one that is gone. Both send a FIN, but only the second answers data with a
+// reset.
 //
 // Every answer begins with "HTTP/1.1 ". So these bytes are sent early, one by one, and left out of
 // the answer. The write after a reset fails, which closes the connection.

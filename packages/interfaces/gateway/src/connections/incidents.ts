@@ -1,5 +1,5 @@
-// Counts and logs connections that the gateway closes. Any client can provoke this at will, so the log gets at most one line of each kind
-// every ten seconds.
+// Counts and logs connections that the gateway closes. Any client can provoke this at will, so the
+// log gets at most one line of each kind every ten seconds.
 import { steadyMs } from '@halley/clock'
 import { GATEWAY_LIMITS } from '../limits.ts'
 

@@ -1,9 +1,11 @@
 // Listens at the address of one HTTP server.
 //
-// In each round of the event loop, Node.js accepts only one connection of a listening socket (libuv/libuv#3696). The rounds of a busy node are long, so
-// in a surge clients would time out in the kernel's queue, where they can be neither served nor refused. Once connections have had to wait, the listener
-// therefore opens more sockets at the same address, among which Linux spreads new connections (SO_REUSEPORT). They stay open, because closing one would
-// reset the connections in its queue.
+// In each round of the event loop, Node.js accepts only one connection of a listening socket
+// (libuv/libuv#3696). The rounds of a busy node are long, so in a surge clients would time out in
+// the kernel's queue, where they can be neither served nor refused. Once connections have had to
+// wait, the listener therefore opens more sockets at the same address, among which Linux spreads
+// new connections (SO_REUSEPORT). They stay open, because closing one would reset the connections
+// in its queue.
 import cluster from 'node:cluster'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -33,7 +35,10 @@ const HAS_REUSE_PORT = process.platform === 'linux' && cluster.isPrimary
 /** More sockets are opened once a connection has waited this long. */
 const LATE_MS = 100
 const MORE_SOCKETS = 15
-/** The queue of each further socket. Together they hold about as many connections as the first one, so a burst needs no more of the clients' slots. */
+/**
+ * The queue of each further socket. Together they hold about as many connections as the first one,
+ * so a burst needs no more of the clients' slots.
+ */
 const BACKLOG = 40
 
 export class Listener {
@@ -55,7 +60,8 @@ export class Listener {
   async listen(address: Address): Promise<void> {
     try {
       await this.#app.ready()
-      // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
+      // For `localhost`, fastify would start a second server for the other address family, with
+      // none of the gateway's limits.
       const [first, ...others] =
         address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
       const own = { host: first?.address ?? address.host, port: address.port }
@@ -77,8 +83,9 @@ export class Listener {
   }
 
   /**
-   * With SO_REUSEPORT, a second node would share the port of the first without an error. So a node checks that the port is free, and holds a lock from
-   * that check until it listens. A node that cannot get the lock does without SO_REUSEPORT, and the kernel then refuses one of the two.
+   * With SO_REUSEPORT, a second node would share the port of the first without an error. So a node
+   * checks that the port is free, and holds a lock from that check until it listens. A node that
+   * cannot get the lock does without SO_REUSEPORT, and the kernel then refuses one of the two.
    */
   async #bind(address: Address): Promise<unknown> {
     if (!this.#canSpread) return this.#app.listen(address)
@@ -133,7 +140,10 @@ function reusing(address: Address): Address & { reusePort: true } {
   return { ...address, reusePort: true }
 }
 
-/** The lock is an abstract Unix socket. Like a port, it belongs to the network namespace, and is released when its process ends. */
+/**
+ * The lock is an abstract Unix socket. Like a port, it belongs to the network namespace, and is
+ * released when its process ends.
+ */
 async function tryLock(port: number): Promise<Server | undefined> {
   const lock = createServer((socket) => socket.destroy())
   try {

@@ -1,5 +1,6 @@
-// Serves the requests of an HTTP connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them
-// all at once, and keep every answer in memory until the client has read the earlier ones.
+// Serves the requests of an HTTP connection one at a time. A client may pipeline many (RFC 9112,
+// section 9.3.2). Node.js would start them all at once, and keep every answer in memory until the
+// client has read the earlier ones.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
@@ -14,7 +15,10 @@ const REQUEST_BYTES = 4_096
 /** The responses of each connection that have not been sent in full, in their order. */
 const unsent = new WeakMap<Connection, Set<ServerResponse>>()
 
-/** Calls `then` once all complete requests of the connection are answered, unless the connection has ended by then. */
+/**
+ * Calls `then` once all complete requests of the connection are answered, unless the connection has
+ * ended by then.
+ */
 export function afterAnswers(connection: Connection, then: () => void): void {
   const last = [...(unsent.get(connection) ?? [])].findLast(({ req }) => req.complete)
   if (last === undefined) then()

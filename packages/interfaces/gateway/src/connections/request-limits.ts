@@ -1,5 +1,5 @@
-// Counts the memory of HTTP request and response bodies against their connection's share of the gateway's memory limit (connections.ts),
-// and exposes the connection limits as metrics.
+// Counts the memory of HTTP request and response bodies against their connection's share of the
+// gateway's memory limit (connections.ts), and exposes the connection limits as metrics.
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { MetricTable } from '../monitoring/metrics.ts'

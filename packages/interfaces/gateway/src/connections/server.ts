@@ -1,5 +1,5 @@
-// Creates the HTTP or HTTPS server with its limits. It also answers input that never becomes a request: bytes that are not HTTP, oversized
-// headers, and requests that do not arrive in time.
+// Creates the HTTP or HTTPS server with its limits. It also answers input that never becomes a
+// request: bytes that are not HTTP, oversized headers, and requests that do not arrive in time.
 import { STATUS_CODES, setMaxIdleHTTPParsers } from 'node:http'
 import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
@@ -20,11 +20,13 @@ export function createServer(
   certificate?: SecureContextOptions
 ): FastifyInstance {
   const { headerBytes, headersMs, requestMs, slowCheckMs, keepAliveMs } = GATEWAY_LIMITS
-  // By default Node.js pools 1,000 parsers, each of which retains the unfinished headers of its last connection.
+  // By default Node.js pools 1,000 parsers, each of which retains the unfinished headers of its
+  // last connection.
   setMaxIdleHTTPParsers(32)
   const http = {
     maxHeaderSize: headerBytes,
-    // A lenient parser would let a client smuggle requests past a proxy, so Node's flag for it is ignored.
+    // A lenient parser would let a client smuggle requests past a proxy, so Node's flag for it is
+    // ignored.
     insecureHTTPParser: false,
     headersTimeout: headersMs,
     connectionsCheckingInterval: slowCheckMs,
@@ -50,7 +52,8 @@ export function createServer(
     // See `answerClientErrors`.
     clientErrorHandler: () => {}
   })
-  // The fast path needs no check, because it takes only requests with the headers of one that has passed.
+  // The fast path needs no check, because it takes only requests with the headers of one that has
+  // passed.
   app.addHook('onRequest', ({ raw }, reply, done) => {
     const error = framingError(raw)
     if (error === undefined) return done()
@@ -60,7 +63,10 @@ export function createServer(
   return app
 }
 
-/** Ends connections that fail before they yield a request. If the client can still read, it is told why. */
+/**
+ * Ends connections that fail before they yield a request. If the client can still read, it is told
+ * why.
+ */
 export function answerClientErrors(
   app: FastifyInstance,
   connections: Connections,
@@ -80,7 +86,8 @@ export function answerClientErrors(
       if (socket.bytesRead > 0) connections.report(connection, error)
       connection.isDraining = true
       const draining = drained(socket, socket)
-      // The error waits for the earlier answers. The client would otherwise take it for the answer to an earlier request, which may have taken effect.
+      // The error waits for the earlier answers. The client would otherwise take it for the answer
+      // to an earlier request, which may have taken effect.
       afterAnswers(connection, () => {
         socket.end(answerTo(error, onFault))
         void draining.then(() => socket.destroySoon())

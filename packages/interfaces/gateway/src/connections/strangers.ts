@@ -1,8 +1,10 @@
-// Limits unauthenticated connections ("strangers"): those that have not yet presented a token to a gateway that requires one. Each gets a
-// few seconds and a few kilobytes for the TLS handshake and the headers together.
+// Limits unauthenticated connections ("strangers"): those that have not yet presented a token to a
+// gateway that requires one. Each gets a few seconds and a few kilobytes for the TLS handshake and
+// the headers together.
 //
-// In a get, the token's header comes after the URL, which may hold a payload of 64 KiB. So strangers share a small reserve of bytes beyond their
-// allowance. Node.js does not report reads during a TLS handshake, so the sockets of strangers are also polled.
+// In a get, the token's header comes after the URL, which may hold a payload of 64 KiB. So
+// strangers share a small reserve of bytes beyond their allowance. Node.js does not report reads
+// during a TLS handshake, so the sockets of strangers are also polled.
 import type { Socket } from 'node:net'
 import { Quota, type Source } from '@halley/model'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -16,12 +18,18 @@ export interface Stranger {
   requests: number
   /** True while the rest of its request is being discarded (early-answers.ts). */
   isDraining?: boolean
-  /** Tells the client that its time to present a token is up, and closes the connection. Absent if the client cannot be told. */
+  /**
+   * Tells the client that its time to present a token is up, and closes the connection. Absent if
+   * the client cannot be told.
+   */
   dismiss?: () => void
 }
 
 interface Account {
-  /** Counted in polls, so that a pause of this process is not held against a client whose token arrived meanwhile. */
+  /**
+   * Counted in polls, so that a pause of this process is not held against a client whose token
+   * arrived meanwhile.
+   */
   waitedMs: number
   /** Total bytes that the connection may send without using the reserve. */
   readonly allowance: number
@@ -51,7 +59,10 @@ export class Strangers<Connection extends Stranger> {
     this.#polling ??= setInterval(() => this.#poll(), GATEWAY_LIMITS.strangerPollMs).unref()
   }
 
-  /** Measures the connection after each read. Call this after the HTTP server has taken the socket, so that a token is seen first. */
+  /**
+   * Measures the connection after each read. Call this after the HTTP server has taken the socket,
+   * so that a token is seen first.
+   */
   listen(connection: Connection, socket: Socket): void {
     const measure = () =>
       this.has(connection) ? this.#measure(connection) : socket.off('data', measure)
@@ -75,7 +86,8 @@ export class Strangers<Connection extends Stranger> {
   #measure(connection: Connection): void {
     const account = this.#accounts.get(connection) as Account
     const more = connection.tcp.bytesRead - account.allowance - account.reserved
-    // A refused body is discarded, so it needs no reserve. A client with a wrong token gets its answer even after the largest valid body.
+    // A refused body is discarded, so it needs no reserve. A client with a wrong token gets its
+    // answer even after the largest valid body.
     if (more <= (connection.isDraining ? GATEWAY_LIMITS.bodyBytes : 0)) return
     if (!connection.isDraining && this.#reserve.admits(account.source)) {
       this.#reserve.add(account.source, more)

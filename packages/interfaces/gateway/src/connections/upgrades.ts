@@ -4,8 +4,8 @@ import type { IncomingMessage } from 'node:http'
 export const SOCKET_PATH = '/v1/socket'
 
 /**
- * Whether a request with an `Upgrade` header asks for a WebSocket at SOCKET_PATH. Any other is an ordinary
- * request, because some clients always send that header to ask for HTTP/2.
+ * Whether a request with an `Upgrade` header asks for a WebSocket at SOCKET_PATH. Any other is an
+ * ordinary request, because some clients always send that header to ask for HTTP/2.
  */
 export function asksForSocket({ method, url, headers }: IncomingMessage): boolean {
   return (
@@ -16,8 +16,8 @@ export function asksForSocket({ method, url, headers }: IncomingMessage): boolea
 }
 
 /**
- * Whether the server has accepted the request as an upgrade. Node.js sets this property, which its types
- * lack.
+ * Whether the server has accepted the request as an upgrade. Node.js sets this property, which its
+ * types lack.
  */
 export function opensSocket(request: IncomingMessage): boolean {
   return 'upgrade' in request && request.upgrade === true

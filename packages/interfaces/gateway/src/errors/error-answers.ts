@@ -1,7 +1,7 @@
 // Turns a thrown error into an answer: a status, and `{ error: { code, message, …details } }`.
 //
-// The client never sees a stack trace. An error of an unknown class is a bug: it is reported to the operator, and the client gets
-// INTERNAL without details.
+// The client never sees a stack trace. An error of an unknown class is a bug: it is reported to the
+// operator, and the client gets INTERNAL without details.
 import { type ErrorDetails, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Answer } from '../call.ts'
@@ -38,7 +38,10 @@ export function withUnknownOutcome(answer: ErrorAnswer): ErrorAnswer {
   return { ...answer, body: { error: { ...answer.body.error, outcome: 'unknown' } } }
 }
 
-/** The code that decides the status and labels the metrics. A method can throw any code, including one of Halley's. */
+/**
+ * The code that decides the status and labels the metrics. A method can throw any code, including
+ * one of Halley's.
+ */
 export function kindOf({ code, method }: ErrorDetails & { readonly code: string }): string {
   return method === undefined || code === 'METHOD_UNKNOWN' || code === 'ARGUMENTS_INVALID'
     ? code
@@ -56,7 +59,10 @@ function errorHeaders(
     : undefined
 }
 
-/** Passes Halley's own errors, and translates those of fastify and of Node's HTTP parser, both of which identify them by `code`. */
+/**
+ * Passes Halley's own errors, and translates those of fastify and of Node's HTTP parser, both of
+ * which identify them by `code`.
+ */
 function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | undefined {
   if (
     thrown instanceof HalleyError ||

@@ -1,9 +1,13 @@
-// Errors that the gateway itself raises, rather than the node. The codes are stable, because clients switch on them.
+// Errors that the gateway itself raises, rather than the node. The codes are stable, because
+// clients switch on them.
 
 import { CodedError, type FailureCode } from '@halley/model'
 import type { Versioned } from '../parsing/tags.ts'
 
-/** docs/reference/errors.md is generated from this table. statuses.ts has the HTTP statuses, together with those of the node's codes. */
+/**
+ * docs/reference/errors.md is generated from this table. statuses.ts has the HTTP statuses,
+ * together with those of the node's codes.
+ */
 export const GATEWAY_ERRORS = {
   ROUTE_UNKNOWN: {
     means: 'the gateway has no such path',
@@ -124,7 +128,10 @@ export class GatewayError extends CodedError<GatewayErrorCode> {
 }
 
 export class ObjectNotFound extends GatewayError {
-  /** The read that found nothing. A client can send its context with the put that creates the object. */
+  /**
+   * The read that found nothing. A client can send its context with the put that creates the
+   * object.
+   */
   readonly read: Versioned | undefined
 
   constructor(key: string, { what = 'object', read }: { what?: string; read?: Versioned } = {}) {

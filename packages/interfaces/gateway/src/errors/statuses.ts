@@ -1,4 +1,5 @@
-// The HTTP status of each error code. The compiler reports a code of the model, the sandbox or the gateway that is missing here.
+// The HTTP status of each error code. The compiler reports a code of the model, the sandbox or the
+// gateway that is missing here.
 import type { FailureCode, ModelErrorCode } from '@halley/model'
 import type { ErrorCode } from '@halley/sandbox'
 import type { GatewayErrorCode } from './errors.ts'
@@ -36,7 +37,8 @@ export const STATUSES = {
   URL_INVALID: 400,
   HTTP_INVALID: 400,
   TOKEN_INVALID: 401,
-  // The object or the node refuses the request, or the gateway refuses a foreign web page or a token.
+  // The object or the node refuses the request, or the gateway refuses a foreign web page or a
+  // token.
   REFUSED: 403,
   RIGHT_MISSING: 403,
   ADMIN_ONLY: 403,
@@ -61,7 +63,8 @@ export const STATUSES = {
   INDEX_UNKNOWN: 404,
   METHOD_NOT_ALLOWED: 405,
   REQUEST_SLOW: 408,
-  // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
+  // The request conflicts with the current state of the object, the ring or the disk. The client
+  // has to check that state first.
   CONFLICT: 409,
   UNIQUE_TAKEN: 409,
   SUPERSEDED: 409,
@@ -91,7 +94,8 @@ export const STATUSES = {
   KEY_TOO_LARGE: 413,
   HEADERS_TOO_LARGE: 431,
   MEDIA_TYPE_UNSUPPORTED: 415,
-  // The object's code failed, or did something that is not allowed. The same request would fail again.
+  // The object's code failed, or did something that is not allowed. The same request would fail
+  // again.
   HANDLER_THREW: 422,
   METHOD_THREW: 422,
   PROMISE_PENDING: 422,
@@ -115,7 +119,8 @@ export const STATUSES = {
   STACK_EXCEEDED: 422,
   // The IETF draft for Idempotency-Key specifies this status.
   IDEMPOTENCY_KEY_REUSED: 422,
-  // The node is overloaded, or the object has used up its budget for this minute. A later retry can succeed.
+  // The node is overloaded, or the object has used up its budget for this minute. A later retry can
+  // succeed.
   BUSY: 429,
   BUDGET_EXCEEDED: 429,
   TOO_MANY_INSTANCES: 429,
@@ -130,8 +135,9 @@ export const STATUSES = {
   CODING_UNSUPPORTED: 501,
   SIGN_IN_UNSUPPORTED: 501,
   INDEX_UNSUPPORTED: 501,
-  // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on
-  // instructions and steps stop an endless loop much earlier. A handler runs out of time only on a machine that was stalled.
+  // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED
+  // belongs here, because the limits on instructions and steps stop an endless loop much earlier. A
+  // handler runs out of time only on a machine that was stalled.
   WALL_CLOCK_EXCEEDED: 503,
   READ_QUORUM_UNMET: 503,
   WRITE_QUORUM_UNMET: 503,
@@ -153,7 +159,8 @@ export const STATUSES = {
   CHAIN_TIMEOUT: 504,
   NO_REPLY: 504,
   TIMEOUT: 504,
-  // The storage of this object, of its owner, or of the whole node, is full until something is deleted.
+  // The storage of this object, of its owner, or of the whole node, is full until something is
+  // deleted.
   STORAGE_EXCEEDED: 507,
   ROWS_FULL: 507
 } satisfies Record<

@@ -1,5 +1,6 @@
-// Summarises the samples of the node's load meter (dht/clock/src/load.ts). Node's own monitor of the event loop is not used: it reports the whole time between two
-// samples, so an idle process would show the sampling interval as its lag.
+// Summarises the samples of the node's load meter (dht/clock/src/load.ts). Node's own monitor of
+// the event loop is not used: it reports the whole time between two samples, so an idle process
+// would show the sampling interval as its lag.
 import { createHistogram } from 'node:perf_hooks'
 
 /** In seconds. */

@@ -1,4 +1,5 @@
-// Keeps the last hour of metrics in memory, for the console and for operators without Prometheus: one sample every ten seconds.
+// Keeps the last hour of metrics in memory, for the console and for operators without Prometheus:
+// one sample every ten seconds.
 import { guarded, steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import { METHOD_PATH } from '../routes/methods.ts'

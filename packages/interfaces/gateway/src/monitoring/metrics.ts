@@ -1,4 +1,5 @@
-// A node's metrics for Prometheus. The node's own values are read at each scrape. The gateway adds request latencies and errors.
+// A node's metrics for Prometheus. The node's own values are read at each scrape. The gateway adds
+// request latencies and errors.
 //
 // Each gateway has a registry of its own, so that several nodes can run in one process.
 
@@ -10,7 +11,10 @@ import type { Answer } from '../call.ts'
 import { Lag, type LagSummary } from './lag.ts'
 import type { LastHour } from './last-hour.ts'
 
-/** A metric from another part of the process. It is exposed as `halley_NAME`, or `halley_NAME_total` for a counter. */
+/**
+ * A metric from another part of the process. It is exposed as `halley_NAME`, or `halley_NAME_total`
+ * for a counter.
+ */
 export interface ExternalMetric {
   readonly name: string
   readonly help: string
@@ -19,7 +23,10 @@ export interface ExternalMetric {
   read(): number
 }
 
-/** Metrics by name, whose values are read from a source at each scrape. A name that ends with `_total` is a counter, and any other a gauge. */
+/**
+ * Metrics by name, whose values are read from a source at each scrape. A name that ends with
+ * `_total` is a counter, and any other a gauge.
+ */
 export type MetricTable<Source> = Readonly<Record<string, Reading<Source>>>
 
 interface Reading<Source> {
@@ -301,7 +308,10 @@ export class Metrics {
     return { status: 200, headers, content: await this.#registry.metrics() }
   }
 
-  /** Records an answered request. `route` is the pattern, not the path: a label with the key would create a series for each key. */
+  /**
+   * Records an answered request. `route` is the pattern, not the path: a label with the key would
+   * create a series for each key.
+   */
   answered(route: string, method: string, status: number, seconds: number): void {
     this.#durations.add(route, method, status, seconds)
     this.#hour.answered(route, status, seconds)
@@ -373,7 +383,10 @@ interface Series {
 /** From one network hop on loopback to the request timeout of a node. */
 const DURATION_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-/** Request latencies. A `prom-client` histogram would sort and join the labels for each request, which takes a microsecond. */
+/**
+ * Request latencies. A `prom-client` histogram would sort and join the labels for each request,
+ * which takes a microsecond.
+ */
 class Durations {
   readonly series: { readonly labels: Labels; readonly buckets: number[]; seconds: number }[] = []
 

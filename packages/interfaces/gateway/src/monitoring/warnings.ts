@@ -1,5 +1,6 @@
-// Warnings about the gateway's tokens and certificate, about backups, and about the BitTorrent tracker. They appear beside the
-// node's own warnings in the log, `status`, `health` and the console.
+// Warnings about the gateway's tokens and certificate, about backups, and about the BitTorrent
+// tracker. They appear beside the node's own warnings in the log, `status`, `health` and the
+// console.
 import { wallMs } from '@halley/clock'
 import type { HalleyNode, HealthProblem, HealthView } from 'halley'
 import type { Certificate } from '../access/certificate.ts'

@@ -1,5 +1,5 @@
-// Answers a browser's request for a file of the application's page (docs/build/pages.md), with the caching, compression and ranges of
-// RFC 9110.
+// Answers a browser's request for a file of the application's page (docs/build/pages.md), with the
+// caching, compression and ranges of RFC 9110.
 import type { IncomingHttpHeaders } from 'node:http'
 import type { FastifyRequest } from 'fastify'
 import { type Answer, splitUrl } from '../call.ts'
@@ -8,7 +8,10 @@ import { isCompressible, mediaTypeOf } from './media-types.ts'
 import type { Page, Resource } from './page.ts'
 import { type Encoding, type Site, tagOf } from './site.ts'
 
-/** The JSON of `halley.json`, the options of the page's client: `given` by the operator, or `assumed` for a page that has no such file of its own. */
+/**
+ * The JSON of `halley.json`, the options of the page's client: `given` by the operator, or
+ * `assumed` for a page that has no such file of its own.
+ */
 export interface ClientOptions {
   readonly given: string | undefined
   readonly assumed: string
@@ -22,7 +25,10 @@ const COMPRESSED_BYTES = 1_024
 /** A browser may keep the file, but has to ask whether it has changed. */
 const REVALIDATE = 'no-cache'
 
-/** Answers with the first that applies: the client's options, a file of the current page, a redirect to a folder, a file of an earlier page, the fallback. */
+/**
+ * Answers with the first that applies: the client's options, a file of the current page, a redirect
+ * to a folder, a file of an earlier page, the fallback.
+ */
 export async function answerPage(
   site: Site,
   request: FastifyRequest,
@@ -33,7 +39,8 @@ export async function answerPage(
   if (path === undefined) return plain(400, 'The path is not valid.')
   if (path === OPTIONS_FILE && options.given !== undefined) return json(options.given)
   const { headers } = request
-  // A file with the hash of its contents in its name is the same in a newer release, so the node need not check whether there is one.
+  // A file with the hash of its contents in its name is the same in a newer release, so the node
+  // need not check whether there is one.
   const known = site.known?.find(path, headers.host)
   if (known?.isHashed) return fileAnswer(site, known, headers)
   const page = await site.current()
@@ -44,7 +51,8 @@ export async function answerPage(
       ? fileAnswer(site, found, headers)
       : json(options.given ?? options.assumed)
   if (found !== undefined) return fileAnswer(site, found, headers)
-  // Relative links of a folder's page need the slash. The address is relative too, so it holds behind a proxy, and names no other site.
+  // Relative links of a folder's page need the slash. The address is relative too, so it holds
+  // behind a proxy, and names no other site.
   if (page.find(`${path}/index.html`) !== undefined)
     return {
       status: 308,
@@ -57,8 +65,9 @@ export async function answerPage(
 }
 
 /**
- * Whether the path may be served from an earlier release's page. An open tab may load any file of its release. But routes, HTML documents, and
- * files for crawlers and other servers are served only from the current page.
+ * Whether the path may be served from an earlier release's page. An open tab may load any file of
+ * its release. But routes, HTML documents, and files for crawlers and other servers are served only
+ * from the current page.
  */
 function isKeptForTabs(path: string): boolean {
   return (
@@ -69,8 +78,9 @@ function isKeptForTabs(path: string): boolean {
 }
 
 /**
- * The answer for a path without a file. A page with a `404.html` has a file for each of its addresses, so it gets that. Any other page is taken
- * to route in the browser, and gets `200.html` or `index.html`.
+ * The answer for a path without a file. A page with a `404.html` has a file for each of its
+ * addresses, so it gets that. Any other page is taken to route in the browser, and gets `200.html`
+ * or `index.html`.
  */
 async function fallback(
   site: Site,
@@ -99,7 +109,8 @@ async function fileAnswer(
   const type = own['content-type'] ?? mediaTypeOf(file.path)
   const mayCompress = isCompressible(type) && file.bytes >= COMPRESSED_BYTES
   const encoding = mayCompress && headers.range === undefined ? encodingFor(headers) : 'identity'
-  // After a 304, a browser keeps the headers that it has. So the ETag covers the author's headers too.
+  // After a 304, a browser keeps the headers that it has. So the ETag covers the author's headers
+  // too.
   const tag = tagOf(file, ...Object.entries(own).flat())
   const etag = `"${tag}${encoding === 'identity' ? '' : `-${encoding}`}"`
   const cached = {
@@ -147,7 +158,10 @@ function encodingFor({ 'accept-encoding': accepted = '' }: IncomingHttpHeaders):
   return (['br', 'gzip'] as const).find(takes) ?? 'identity'
 }
 
-/** The first and the last byte. A request for several ranges gets the whole file, as the standard allows. */
+/**
+ * The first and the last byte. A request for several ranges gets the whole file, as the standard
+ * allows.
+ */
 function rangeOf(
   header: string | undefined,
   length: number

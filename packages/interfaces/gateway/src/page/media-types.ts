@@ -2,7 +2,10 @@
 import { extname } from 'node:path'
 import { mimes } from 'mrmime'
 
-/** The table of the library mrmime lacks icons. It also has `text/xml`, whose charset would overrule the one that the file declares. */
+/**
+ * The table of the library mrmime lacks icons. It also has `text/xml`, whose charset would overrule
+ * the one that the file declares.
+ */
 const TYPES = new Map(Object.entries({ ...mimes, ico: 'image/x-icon', xml: 'application/xml' }))
 
 export function mediaTypeOf(path: string): string {

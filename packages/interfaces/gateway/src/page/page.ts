@@ -1,4 +1,5 @@
-// The page of one release: which file a path names, and which headers the page's author has set for it (docs/build/pages.md).
+// The page of one release: which file a path names, and which headers the page's author has set for
+// it (docs/build/pages.md).
 import {
   HeaderRules,
   PAGE_SETTINGS_FILE,
@@ -54,8 +55,9 @@ export class Page {
   }
 
   /**
-   * The file `name`, such as `404.html`, as the answer for a path that has no file. It gets the path's headers, except type and caching: a rule
-   * for `/assets/*` must not make browsers keep that answer for a year.
+   * The file `name`, such as `404.html`, as the answer for a path that has no file. It gets the
+   * path's headers, except type and caching: a rule for `/assets/*` must not make browsers keep
+   * that answer for a year.
    */
   standIn(name: string, path: string, host?: string): Resource | undefined {
     const file = this.#file(name)
@@ -70,7 +72,10 @@ export class Page {
   }
 }
 
-/** Invalid settings count as empty: a program may have stored anything under the name of that file, and the page's other files are still served. */
+/**
+ * Invalid settings count as empty: a program may have stored anything under the name of that file,
+ * and the page's other files are still served.
+ */
 function parseSettings(text: string): PageSettings {
   let parsed: unknown
   try {

@@ -1,5 +1,6 @@
-// Serves the application's page at an address of its own (`--http-page`). Its scripts then have another origin than the console, and cannot
-// read an operator's token. The address needs no token, and has none of the gateway's routes.
+// Serves the application's page at an address of its own (`--http-page`). Its scripts then have
+// another origin than the console, and cannot read an operator's token. The address needs no token,
+// and has none of the gateway's routes.
 import type { ServerResponse } from 'node:http'
 import { CodedError, isPlainObject, parseJson } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -24,7 +25,8 @@ export interface PageParts {
 
 export function servePage(app: FastifyInstance, parts: PageParts): void {
   const { connections, options, port, answered, onFault } = parts
-  // The responses in flight, with the memory that each sends from. It is free while they share it with the cache, and charged once only they keep it.
+  // The responses in flight, with the memory that each sends from. It is free while they share it
+  // with the cache, and charged once only they keep it.
   const sending = new Map<ServerResponse, ArrayBufferLike>()
   const site = new Site(parts.releases, ({ buffer, byteOffset, length }) => {
     for (const [response, source] of sending)

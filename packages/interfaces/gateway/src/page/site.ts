@@ -1,5 +1,6 @@
-// A node's cache of the application's pages: the current one, the earlier ones, and the contents of their files, also compressed. Everything is
-// kept in memory, so a node goes on serving what it has served while the cluster has no majority.
+// A node's cache of the application's pages: the current one, the earlier ones, and the contents of
+// their files, also compressed. Everything is kept in memory, so a node goes on serving what it has
+// served while the cluster has no majority.
 import { hash } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -12,7 +13,10 @@ import { type Page, type Resource, readPage } from './page.ts'
 
 export type Encoding = 'br' | 'gzip' | 'identity'
 
-/** After a failed read of the list of releases, a request waits only this long for the next read, and then gets the page that the node knows. */
+/**
+ * After a failed read of the list of releases, a request waits only this long for the next read,
+ * and then gets the page that the node knows.
+ */
 const RETRY_MS = 500
 
 const COMPRESS: Record<Exclude<Encoding, 'identity'>, (bytes: Uint8Array) => Promise<Buffer>> = {
@@ -25,7 +29,10 @@ const COMPRESS: Record<Exclude<Encoding, 'identity'>, (bytes: Uint8Array) => Pro
 export class Site {
   readonly #releases: Releases
   readonly #onEvicted: ((bytes: Uint8Array) => void) | undefined
-  /** The current page, and the hashes of the other pages that the cluster keeps. Undefined until they are first read. */
+  /**
+   * The current page, and the hashes of the other pages that the cluster keeps. Undefined until
+   * they are first read.
+   */
   #pages: { readonly current: Page | undefined; readonly others: readonly string[] } | undefined
   #hasFailed = false
   #reading: Promise<void> | undefined
@@ -47,23 +54,32 @@ export class Site {
         : COMPRESS[encoding](await this.read(file, 'identity'))
   })
 
-  /** @param onEvicted is called when the contents of a file, as `read` has returned them, leave the cache */
+  /**
+   * @param onEvicted is called when the contents of a file, as `read` has returned them, leave the
+   *   cache
+   */
   constructor(releases: Releases, onEvicted?: (bytes: Uint8Array) => void) {
     this.#releases = releases
     this.#onEvicted = onEvicted
   }
 
-  /** The page as of the last request, which is enough to find a file whose contents never change. */
+  /**
+   * The page as of the last request, which is enough to find a file whose contents never change.
+   */
   get known(): Page | undefined {
     return this.#pages?.current
   }
 
-  /** The current page, or undefined if there is none. @throws HalleyError if this node has never read the list of releases, and cannot now */
+  /**
+   * The current page, or undefined if there is none.
+   * @throws HalleyError if this node has never read the list of releases, and cannot now
+   */
   async current(): Promise<Page | undefined> {
     const reading = this.#refresh()
     if (this.#pages === undefined) await reading
     else {
-      // A read that is merely slow, as after a pause, is awaited: it may bring a deploy that was acknowledged long ago.
+      // A read that is merely slow, as after a pause, is awaited: it may bring a deploy that was
+      // acknowledged long ago.
       if (!this.#hasFailed) await this.#reading?.catch(() => {})
       const patience = this.#hasFailed ? [setTimeout(RETRY_MS, undefined, { ref: false })] : []
       // A failed read does not fail this request. Health and metrics report the lost majority.
@@ -91,8 +107,8 @@ export class Site {
   }
 
   /**
-   * Reads the list of releases. A read that began before the request could miss an acknowledged deploy, so all requests that arrive during a read
-   * share the next one.
+   * Reads the list of releases. A read that began before the request could miss an acknowledged
+   * deploy, so all requests that arrive during a read share the next one.
    */
   #refresh(): Promise<void> {
     if (this.#reading === undefined) {

@@ -46,7 +46,9 @@ class Unparsed {
   }
 }
 
-/** The properties of the body. Each `value` and each list of `rows` has to pass through `parsed`. */
+/**
+ * The properties of the body. Each `value` and each list of `rows` has to pass through `parsed`.
+ */
 export function readImportBody(call: Call): Properties {
   const wanted = 'an import needs a body: {"key": …, "value": …}'
   return readAround(
@@ -66,10 +68,14 @@ export function parsed(content: unknown): unknown {
 /** About this much of a list is parsed at a time. */
 const PIECE_CHARACTERS = 100_000
 
-/** The longest line, of 1 MiB, with each character written as an escape, and the rest of its piece. */
+/**
+ * The longest line, of 1 MiB, with each character written as an escape, and the rest of its piece.
+ */
 const MAX_PIECE_CHARACTERS = 6 * 1024 * 1024 + PIECE_CHARACTERS
 
-/** The properties of a body with lists of lines. A long list becomes an iterator, which parses it. */
+/**
+ * The properties of a body with lists of lines. A long list becomes an iterator, which parses it.
+ */
 export function readListsBody(call: Call, wanted: string): Properties {
   const text = call.body?.type === 'json' ? call.body.text : ''
   if (outlineOf(text).containers > BODY_LIMITS.usual.values)

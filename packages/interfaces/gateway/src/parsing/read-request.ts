@@ -1,12 +1,13 @@
-// Validates a request for an object (a Call, see ../call.ts), and turns its key, query, headers and body into the options of the node's
-// get, put or delete.
+// Validates a request for an object (a Call, see ../call.ts), and turns its key, query, headers and
+// body into the options of the node's get, put or delete.
 //
 //   PUT /v1/objects/caf%C3%A9          Halley-Context: owA…            {"value": {"a": 1}, "w": 3, "ttl": "8h"}
 //   PUT /v1/objects/lock               If-None-Match: *                 {"value": "mine"}
 //   PUT /v1/objects/greeting           Content-Type: text/javascript    export default { … }
 //   GET /v1/objects/greeting?payload=%7B%22name%22%3A%22Ann%22%7D&wait=60s
 //
-// Unknown parameters and properties are refused, not ignored. Otherwise a typo such as `{"vlaue": 1}` would store an empty object.
+// Unknown parameters and properties are refused, not ignored. Otherwise a typo such as
+// `{"vlaue": 1}` would store an empty object.
 
 import {
   boxedFromJson,
@@ -73,7 +74,10 @@ export function readWatch(call: Call): WatchOptions {
   return { ...callerOptions(call, query), ...demandOptions(call, query), ...payloadOption(query) }
 }
 
-/** The `after` parameter for logs: the number of the last line that the client has. @throws ModelError REQUEST_INVALID */
+/**
+ * The `after` parameter for logs: the number of the last line that the client has.
+ * @throws ModelError REQUEST_INVALID
+ */
 export function readAfter(call: Call): number {
   const { after = '0' } = readQuery(call)
   const number = /^\d{1,16}$/.test(after) ? Number(after) : Number.NaN
@@ -123,7 +127,10 @@ export function readPut(call: Call, properties?: Record<string, unknown>): PutOp
   }
 }
 
-/** Whether the query asks for a `set`, which replaces all versions. @throws ModelError REQUEST_INVALID if the other options forbid it */
+/**
+ * Whether the query asks for a `set`, which replaces all versions.
+ * @throws ModelError REQUEST_INVALID if the other options forbid it
+ */
 export function isSet(
   call: Call,
   { code, context }: PutOptions,
@@ -195,8 +202,8 @@ function readPutJson({
 /**
  * The properties of a JSON body. Only those in the route's description are allowed.
  *
- * The body is required, even if it is `{}`. A foreign web page can make the operator's browser send a POST without a body to any address,
- * but not one with a JSON body.
+ * The body is required, even if it is `{}`. A foreign web page can make the operator's browser send
+ * a POST without a body to any address, but not one with a JSON body.
  * @param wanted the error message for a request without a JSON body
  */
 export function readProperties(call: Call, wanted: string): Record<string, unknown> {
@@ -231,7 +238,8 @@ export function parseValue(text: string, what: string): Value {
   return boxedFromJson(parseStrictJson(text, what))
 }
 
-// A repeated name or a number that would be rounded is an error, so that nothing is lost silently. `boxedFromJson` limits the nesting.
+// A repeated name or a number that would be rounded is an error, so that nothing is lost silently.
+// `boxedFromJson` limits the nesting.
 export function parseStrictJson(text: string, what: string): unknown {
   try {
     return parseJsonText(text, what)
@@ -306,7 +314,8 @@ function conditionOptions(
   return { ...(ifMatch && { ifMatch }), ...(ifNoneMatch && { ifNoneMatch }) }
 }
 
-// The contexts in the tags of a condition. A tag that is not a context of this key cannot match any version, so it is dropped.
+// The contexts in the tags of a condition. A tag that is not a context of this key cannot match any
+// version, so it is dropped.
 function readContexts(
   call: Call,
   text: string | undefined,
@@ -363,7 +372,10 @@ export function readInspect(call: Call): InspectOptions {
   return claimOptions(call, readQuery(call))
 }
 
-/** The header of the owner counts only with `owned`, because a program may send its classes' header with every request. */
+/**
+ * The header of the owner counts only with `owned`, because a program may send its classes' header
+ * with every request.
+ */
 function claimOptions(
   call: Call,
   query: Record<string, string>
@@ -416,7 +428,10 @@ export function invalid(message: string): ModelError {
   return new ModelError('REQUEST_INVALID', message)
 }
 
-/** The proof in the header `Halley-Owner`, that the client holds the key of a class's owner. The node verifies it, if the request needs one. */
+/**
+ * The proof in the header `Halley-Owner`, that the client holds the key of a class's owner. The
+ * node verifies it, if the request needs one.
+ */
 export function readOwner({ headers }: Call): { readonly ownerProof?: string } {
   const proof = headers['halley-owner']
   return typeof proof === 'string' ? { ownerProof: proof } : {}

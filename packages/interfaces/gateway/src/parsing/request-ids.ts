@@ -1,5 +1,5 @@
-// Gives each request the id that identifies it in the logs: the one in its X-Request-Id header, or a new one. An HTTP answer returns the id
-// in the same header.
+// Gives each request the id that identifies it in the logs: the one in its X-Request-Id header, or
+// a new one. An HTTP answer returns the id in the same header.
 import { randomBytes } from 'node:crypto'
 import { REQUEST_ID_CHARACTERS } from '@halley/model'
 import type { GetOptions } from 'halley'

@@ -1,10 +1,14 @@
-// Reads the Idempotency-Key header and the time since a request's first attempt. With them, a node recognizes a retry and does not carry it
-// out twice (packages/dht/request-path/src/request/receipts.ts).
+// Reads the Idempotency-Key header and the time since a request's first attempt. With them, a node
+// recognizes a retry and does not carry it out twice
+// (packages/dht/request-path/src/request/receipts.ts).
 import { LruMap, ModelError, sha256 } from '@halley/model'
 import type { GetOptions } from 'halley'
 import type { Call } from '../call.ts'
 
-/** Cache of the scope for each Authorization header. Hashing every time would add a tenth to the cost of a get. */
+/**
+ * Cache of the scope for each Authorization header. Hashing every time would add a tenth to the
+ * cost of a get.
+ */
 const scopes = new LruMap<string, string>(256)
 
 /** Longer values are not cached. */
@@ -35,7 +39,10 @@ export function unquoted(key: string): string {
   return key.startsWith('"') ? (/^"(.*)"$/.exec(key)?.[1] ?? key) : key
 }
 
-/** Each token has its own namespace of idempotency keys, the same at all gateways. Other nodes only see a digest of the token. */
+/**
+ * Each token has its own namespace of idempotency keys, the same at all gateways. Other nodes only
+ * see a digest of the token.
+ */
 function tokenScope(authorization: string): string {
   const known = scopes.get(authorization)
   if (known !== undefined) return known

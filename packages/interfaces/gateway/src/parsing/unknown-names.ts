@@ -1,10 +1,14 @@
-// Refuses the query parameters and the `Halley-` headers that the API does not have, before a route runs. A route
-// reads only what it knows, so it would ignore `?dryRun=true` or a misspelt `Halley-Pin`.
+// Refuses the query parameters and the `Halley-` headers that the API does not have, before a route
+// runs. A route reads only what it knows, so it would ignore `?dryRun=true` or a misspelt
+// `Halley-Pin`.
 import { nearestName } from '@halley/model/spelling'
 import type { Call, Route } from '../call.ts'
 import { invalid, readQuery } from './read-request.ts'
 
-/** Probes, metrics and the console are outside `/v1`, and their callers add parameters of their own. So do those of a class. */
+/**
+ * Probes, metrics and the console are outside `/v1`, and their callers add parameters of their own.
+ * So do those of a class.
+ */
 export function refusingUnknownNames(routes: readonly Route[]): Route[] {
   // A client may send the same headers with all its requests, so those of every route are allowed.
   const headers = routes.flatMap(({ about }) => Object.keys(about.headers ?? {}))

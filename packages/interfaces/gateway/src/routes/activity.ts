@@ -1,5 +1,6 @@
-// The routes that show the logs, calls and failures of a class's instances at all nodes, and the free space on the nodes' disks. They reveal the
-// ids of instances, so they need the right `operate`.
+// The routes that show the logs, calls and failures of a class's instances at all nodes, and the
+// free space on the nodes' disks. They reveal the ids of instances, so they need the right
+// `operate`.
 import type { Activity } from 'halley'
 import type { Route } from '../call.ts'
 import type { RouteDescription } from './description.ts'

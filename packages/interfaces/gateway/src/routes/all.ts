@@ -1,4 +1,5 @@
-// All routes of the gateway, in the order of their reference (docs/reference/http-api.md and ../../operator-api.md).
+// All routes of the gateway, in the order of their reference (docs/reference/http-api.md and
+// ../../operator-api.md).
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
 import { activityRoutes } from './activity.ts'

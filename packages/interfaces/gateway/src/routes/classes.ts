@@ -1,5 +1,5 @@
-// The routes that deploy and manage classes: code that is deployed once, and run by many objects, its instances (docs/build/classes.md).
-// methods.ts has the routes that call their methods.
+// The routes that deploy and manage classes: code that is deployed once, and run by many objects,
+// its instances (docs/build/classes.md). methods.ts has the routes that call their methods.
 import { DEPLOYED_CLASS_BYTES } from '@halley/model'
 import type { Classes, ClassOptions } from 'halley'
 import type { Call, Route } from '../call.ts'

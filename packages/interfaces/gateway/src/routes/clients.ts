@@ -1,4 +1,5 @@
-// The routes with which a web page begins: it loads the client as one file (packages/interfaces/client), opens a WebSocket, and asks who its user is.
+// The routes with which a web page begins: it loads the client as one file
+// (packages/interfaces/client), opens a WebSocket, and asks who its user is.
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
@@ -29,8 +30,8 @@ const SOCKET: RouteDescription = {
 }
 
 /**
- * In a build, packages/tools/cli/bin/bundle.ts bundles the client, and replaces this URL with that of the
- * bundle.
+ * In a build, packages/tools/cli/bin/bundle.ts bundles the client, and replaces this URL with that
+ * of the bundle.
  */
 const FILE = new URL('../../../client/src/index.ts', import.meta.url)
 
@@ -39,7 +40,8 @@ const UNBUNDLED = 'the node runs from its sources, where the client is not one f
 const CLIENT: RouteDescription = {
   does: 'Serves the [client](../build/client.md) as a JavaScript module for web pages.',
   right: 'none',
-  // Any page may load the client, so that the client can tell it that its origin is not allowed. A browser would only report a module that failed to load.
+  // Any page may load the client, so that the client can tell it that its origin is not allowed. A
+  // browser would only report a module that failed to load.
   isForAllPages: true,
   statuses: { 200: 'the client', 404: UNBUNDLED }
 }
@@ -52,7 +54,8 @@ export function clientRoutes(node: HalleyNode): Route[] {
       const { user, claims = {} } = await node.identify(jwt)
       return { user, claims: jsonWriterFor(call)(claims) }
     }),
-    // The adapters intercept a request that opens a WebSocket, so this route only answers all others.
+    // The adapters intercept a request that opens a WebSocket, so this route only answers all
+    // others.
     jsonRoute('GET', SOCKET_PATH, SOCKET, () => {
       throw invalid('this path is for WebSockets; objects are at /v1/objects/{key}')
     }),

@@ -1,4 +1,5 @@
-// Serves the console (packages/tools/console): a page, and the files that it loads. The console uses the same routes as any other client.
+// Serves the console (packages/tools/console): a page, and the files that it loads. The console
+// uses the same routes as any other client.
 import { readdir, readFile } from 'node:fs/promises'
 import { gunzipSync } from 'node:zlib'
 import type { Answer, Call, Route } from '../call.ts'
@@ -26,7 +27,10 @@ const FILE: RouteDescription = {
   example: 'http://127.0.0.1:7070/console/main.js'
 }
 
-/** The page displays untrusted data. If it ever treats some as HTML, the browser still runs no script and contacts no other host. */
+/**
+ * The page displays untrusted data. If it ever treats some as HTML, the browser still runs no
+ * script and contacts no other host.
+ */
 const POLICY = [
   "default-src 'none'",
   // The sandbox is WebAssembly.
@@ -63,7 +67,8 @@ async function serveFile(name: string, call: Call): Promise<Answer> {
       'content-security-policy': POLICY,
       'referrer-policy': 'no-referrer',
       'x-content-type-options': 'nosniff',
-      // Every file but the page has a name that changes with its contents, so it can be cached forever.
+      // Every file but the page has a name that changes with its contents, so it can be cached
+      // forever.
       ...(name === 'index.html' ? {} : { 'cache-control': 'public, max-age=31536000, immutable' }),
       vary: 'Accept-Encoding',
       'content-type': mediaTypeOf(name)

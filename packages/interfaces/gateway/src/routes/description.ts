@@ -1,5 +1,6 @@
-// The type of a route's description: its rights, limits, parameters, answers and errors. The gateway refuses query parameters and body properties
-// that are not described, and docs/reference/http-api.md is generated from the descriptions.
+// The type of a route's description: its rights, limits, parameters, answers and errors. The
+// gateway refuses query parameters and body properties that are not described, and
+// docs/reference/http-api.md is generated from the descriptions.
 import { unescape as percentDecoded } from 'node:querystring'
 import { TRACKER_PREFIX } from '@halley/model'
 import type { Need } from '../access/tokens.ts'
@@ -13,19 +14,28 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly does: string
   /** The answer is a stream that does not end by itself. */
   readonly isEndless?: true
-  /** The route is the twin, for ordered objects, of one under /v1/objects. The manual describes both at once. */
+  /**
+   * The route is the twin, for ordered objects, of one under /v1/objects. The manual describes both
+   * at once.
+   */
   readonly isOrdered?: true
   /** The method of the instance that the route calls, if its path does not name that. */
   readonly calls?: string
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true
-  /** A class answers the request. It may come from anybody and from any page, and the class decides about CORS. */
+  /**
+   * A class answers the request. It may come from anybody and from any page, and the class decides
+   * about CORS.
+   */
   readonly isForClass?: true
   /** The route handles HEAD itself. Otherwise HEAD runs the GET and discards the body. */
   readonly handlesHead?: true
   /** Simple requests may take the fast path. The answer must be JSON. */
   readonly isFast?: true
-  /** A WebSocket carries this route whatever right it needs. Without this, it only carries routes that need `read` or no right. */
+  /**
+   * A WebSocket carries this route whatever right it needs. Without this, it only carries routes
+   * that need `read` or no right.
+   */
   readonly isOnSockets?: true
   /** The request lasts as long as a connection to a room, and needs its right all that time. */
   readonly isJoin?: true
@@ -38,7 +48,10 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly headers?: Texts
   /** Properties of a JSON body. */
   readonly body?: Texts
-  /** The media type of a body that does not declare one of ours, as with `curl -d`. Default: such a body is refused. */
+  /**
+   * The media type of a body that does not declare one of ours, as with `curl -d`. Default: such a
+   * body is refused.
+   */
   readonly assumedType?: 'application/json' | 'text/javascript'
   /** The meaning of each status that is not an error. Default: the status is always 200. */
   readonly statuses?: Readonly<Record<number, string>>
@@ -76,7 +89,8 @@ export interface RequestNeed extends Need, Pick<RouteDescription, 'isForAllPages
 }
 
 /**
- * @param about undefined if no route matches. There is then nothing to protect, and the adapter answers with an error.
+ * @param about undefined if no route matches. There is then nothing to protect, and the adapter
+ *   answers with an error.
  * @param params of the path. On a route for visitors, the first names the class
  */
 export function needOf(
@@ -87,8 +101,8 @@ export function needOf(
   if (about === undefined) return { right: 'none' }
   if (about.isForClass) return about
   const isWaiting = hasParameter(about, query, 'wait')
-  // Acting as a user needs `operate`. So do the objects that hold the BitTorrent trackers' keys and policy, which a program's token must not read
-  // or change.
+  // Acting as a user needs `operate`. So do the objects that hold the BitTorrent trackers' keys and
+  // policy, which a program's token must not read or change.
   if (hasParameter(about, query, 'user') || isTrackers(params[0]))
     return { right: 'operate', isWaiting }
   const { right, isForVisitors } = about

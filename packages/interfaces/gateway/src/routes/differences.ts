@@ -8,18 +8,25 @@ export type Operation =
   | { readonly op: 'move'; readonly from: string; readonly path: string }
 
 /**
- * How many characters of JSON one comparison may still serialize. The size of the values is no bound on that work, because each level of a value
- * is serialized again, and each operation repeats its path.
+ * How many characters of JSON one comparison may still serialize. The size of the values is no
+ * bound on that work, because each level of a value is serialized again, and each operation repeats
+ * its path.
  */
 interface Budget {
   left: number
 }
 
-/** Enough for a megabyte of rows in a property of the result. Each text that is written costs VALUE_CHARACTERS besides its length. */
+/**
+ * Enough for a megabyte of rows in a property of the result. Each text that is written costs
+ * VALUE_CHARACTERS besides its length.
+ */
 const BUDGET_CHARACTERS = 8_000_000
 const VALUE_CHARACTERS = 32
 
-/** The operations that turn one JSON value into another, with the order of properties. They are never much longer than the new value. */
+/**
+ * The operations that turn one JSON value into another, with the order of properties. They are
+ * never much longer than the new value.
+ */
 export function differences(before: unknown, after: unknown, path = ''): Operation[] {
   const budget = { left: BUDGET_CHARACTERS }
   const patch = inValue(before, after, path, budget)
@@ -63,7 +70,8 @@ function inObject(
   const patch = Object.keys(before)
     .filter((name) => !Object.hasOwn(after, name))
     .map((name): Operation => ({ op: 'remove', path: pathOf(name) }))
-  // A patch adds a new property at the end, so the properties that have to follow it are moved there too. JavaScript sorts integer names by itself.
+  // A patch adds a new property at the end, so the properties that have to follow it are moved
+  // there too. JavaScript sorts integer names by itself.
   let [at, isInPlace] = [0, true]
   for (const name of Object.keys(after)) {
     const path = pathOf(name)
@@ -82,7 +90,10 @@ function inObject(
 
 const INDEX = /^(?:0|[1-9]\d{0,8})$/
 
-/** One pass over both arrays. The result is the shortest for the usual changes of a page: items that come, go, change or move. */
+/**
+ * One pass over both arrays. The result is the shortest for the usual changes of a page: items that
+ * come, go, change or move.
+ */
 function inArray(
   before: readonly unknown[],
   after: readonly unknown[],
@@ -93,7 +104,8 @@ function inArray(
   const patch: Operation[] = []
   while (old.at < before.length || wanted.at < after.length) {
     const path = `${base}/${wanted.at}`
-    // How far ahead the old item is in the new array, and the new item in the old one: 0 if they are equal, and Infinity if it is not there.
+    // How far ahead the old item is in the new array, and the new item in the old one: 0 if they
+    // are equal, and Infinity if it is not there.
     const [untilWanted, untilThere] = [wanted.distanceTo(old.text), old.distanceTo(wanted.text)]
     const [item, next] = [before[old.at], after[wanted.at]]
     const isGone = untilWanted === Number.POSITIVE_INFINITY
@@ -109,7 +121,8 @@ function inArray(
       old.take()
       wanted.take()
     } else if (item !== undefined && untilWanted >= untilThere) {
-      // The arrays match again sooner without the old item. If it has only moved, it is added at its new place.
+      // The arrays match again sooner without the old item. If it has only moved, it is added at
+      // its new place.
       patch.push({ op: 'remove', path })
       old.take()
     } else {
@@ -120,7 +133,10 @@ function inArray(
   return patch
 }
 
-/** The `key` or `id` of an item. Items with different ids are not compared, because one has come and the other has gone. */
+/**
+ * The `key` or `id` of an item. Items with different ids are not compared, because one has come and
+ * the other has gone.
+ */
 function idOf(item: unknown): unknown {
   return isPlainObject(item) ? (item.key ?? item.id) : undefined
 }

@@ -1,5 +1,6 @@
-// Recognizes the usual requests for an always-writable object: a get without options, and a put of only a value. Their routes (objects.ts) hand
-// them straight to the node's driver, so the options of the library need not be built and checked. The answers are the same.
+// Recognizes the usual requests for an always-writable object: a get without options, and a put of
+// only a value. Their routes (objects.ts) hand them straight to the node's driver, so the options
+// of the library need not be built and checked. The answers are the same.
 import {
   boxedFromJson,
   encodeValue,
@@ -22,8 +23,8 @@ const USUAL_HEADERS = ['halley-types', 'idempotency-key', 'halley-elapsed', UPDA
 export const SET_QUERY = 'set=true'
 
 /**
- * Returns a test for requests that have one of these queries, and no other header of the route. So a header that is added to the route's
- * description takes the general path.
+ * Returns a test for requests that have one of these queries, and no other header of the route. So
+ * a header that is added to the route's description takes the general path.
  */
 export function usualFormOf(
   about: RouteDescription,
@@ -44,7 +45,8 @@ export function senderOf(call: Call, signal?: AbortSignal): Sender {
 }
 
 /**
- * The request that `node.put` or `node.set` would make, or undefined if the put is not the usual one.
+ * The request that `node.put` or `node.set` would make, or undefined if the put is not the usual
+ * one.
  *
  * @param properties those of the body
  */

@@ -1,5 +1,5 @@
-// The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
-// protect an object, so they need the right `operate`.
+// The routes that export and import all objects of a network, and that copy one node's database.
+// They bypass handlers, which may hide or protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
 import {
   CodedError,
@@ -69,7 +69,10 @@ const EXPORT: RouteDescription = {
   errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY']
 }
 
-/** The limit on objects in one import request. It is fewer than a node that has just started admits at a time. */
+/**
+ * The limit on objects in one import request. It is fewer than a node that has just started admits
+ * at a time.
+ */
 const BATCH_OBJECTS = 128
 
 const IMPORT: RouteDescription = {
@@ -202,8 +205,8 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
 }
 
 /**
- * The cursor of a page of ordered objects: `ordered.SILENT.CURSOR`. It carries the nodes that were silent on the earlier pages, because
- * each page reports all of them.
+ * The cursor of a page of ordered objects: `ordered.SILENT.CURSOR`. It carries the nodes that were
+ * silent on the earlier pages, because each page reports all of them.
  */
 const ORDERED_CURSOR = /^ordered\.([\w~]*)\.([\w-]*)$/
 
@@ -211,7 +214,10 @@ function orderedCursor(silent: readonly string[], cursor = ''): string {
   return `ordered.${silent.join('~')}.${cursor}`
 }
 
-/** A page of one key, or of the whole export. That has the always-writable objects first, and their last page leads on with an `orderedCursor`. */
+/**
+ * A page of one key, or of the whole export. That has the always-writable objects first, and their
+ * last page leads on with an `orderedCursor`.
+ */
 async function exportPage(
   node: HalleyNode,
   query: Record<string, string>

@@ -1,4 +1,5 @@
-// The operator's routes that list and recover the Raft groups, which hold the ordered (linearizable) objects. See docs/build/ordered.md.
+// The operator's routes that list and recover the Raft groups, which hold the ordered
+// (linearizable) objects. See docs/build/ordered.md.
 import type { OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
 import { invalid, readProperties } from '../parsing/read-request.ts'

@@ -1,5 +1,5 @@
-// The routes for load balancers, monitors and connecting clients: whether the process is alive, whether it should get requests, and
-// whether objects have all their copies.
+// The routes for load balancers, monitors and connecting clients: whether the process is alive,
+// whether it should get requests, and whether objects have all their copies.
 import type { HalleyNode, HealthView } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import type { Warnings } from '../monitoring/warnings.ts'

@@ -1,4 +1,5 @@
-// The route by which anybody reaches a class that answers HTTP (docs/build/classes.md). Each client counts as a visitor.
+// The route by which anybody reaches a class that answers HTTP (docs/build/classes.md). Each client
+// counts as a visitor.
 import { BODY_BYTES } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'

@@ -1,6 +1,7 @@
-// Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object": ["Set", [1,
-// 2]]}, or plain text, objects and arrays. Other programs, and the clients in some stored pages, expect plain
-// JSON. So a client gets them only if it asks: with a header, or for a whole WebSocket with a subprotocol.
+// Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object":
+// ["Set", [1, 2]]}, or plain text, objects and arrays. Other programs, and the clients in some
+// stored pages, expect plain JSON. So a client gets them only if it asks: with a header, or for a
+// whole WebSocket with a subprotocol.
 import {
   DECODER,
   decodeResult,
@@ -23,7 +24,9 @@ export const TYPES_HEADER = {
     '`true`: the response has [the forms of dates, maps and sets](../build/objects/values.md#in-json). Otherwise they are plain text, objects and arrays'
 }
 
-/** A client offers this subprotocol after `halley.pieces`, which is the one that the node selects. */
+/**
+ * A client offers this subprotocol after `halley.pieces`, which is the one that the node selects.
+ */
 const TYPES_PROTOCOL = 'halley.types'
 
 export type JsonWriter = (value: Value) => unknown
@@ -52,7 +55,10 @@ function jsonTextOf(bytes: EncodedValue, withTypes: boolean): JsonText | undefin
 /** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
 const SMALL_RESULT_BYTES = 2_048
 
-/** Makes the node return a large result as JSON text (`JsonText`) instead of decoding it. Only the writer of `jsonWriterFor` may look at such a result. */
+/**
+ * Makes the node return a large result as JSON text (`JsonText`) instead of decoding it. Only the
+ * writer of `jsonWriterFor` may look at such a result.
+ */
 export function resultsAsJson<Options extends object>(call: Call, options: Options): Options {
   const decoding: Options & { [DECODER]?: ResultDecoder } = options
   decoding[DECODER] = jsonDecoderFor(call)

@@ -1,5 +1,6 @@
-// The routes that list keys, and the rows of an ordered object. They need the right `operate`, because clients may keep an object secret by giving
-// it a key that nobody can guess, and because they bypass the handlers, which decide what clients see.
+// The routes that list keys, and the rows of an ordered object. They need the right `operate`,
+// because clients may keep an object secret by giving it a key that nobody can guess, and because
+// they bypass the handlers, which decide what clients see.
 import type { HalleyNode, ObjectStore } from 'halley'
 import type { Route } from '../call.ts'
 import { readFlag, readKey } from '../parsing/read-request.ts'

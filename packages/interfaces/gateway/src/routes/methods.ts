@@ -1,5 +1,5 @@
-// The routes that call and watch the methods of a class. They are open to visitors: clients with the scope `call`, who may all
-// have the same token because it is part of a web page.
+// The routes that call and watch the methods of a class. They are open to visitors: clients with
+// the scope `call`, who may all have the same token because it is part of a web page.
 import {
   boxedFromJson,
   HTTP_METHOD,
@@ -134,7 +134,8 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
 }
 
 /**
- * Refuses the generated method behind `onRequest`, which only incoming.ts may call. A client could otherwise give it any URL, any cookie, and a user.
+ * Refuses the generated method behind `onRequest`, which only incoming.ts may call. A client could
+ * otherwise give it any URL, any cookie, and a user.
  * @throws HalleyError METHOD_UNKNOWN
  */
 export function checkCallable(method: string): void {
@@ -146,8 +147,9 @@ export function checkCallable(method: string): void {
 }
 
 /**
- * The check of rights for a watch of this method, in case its class is a workflow. The right `read` allows only watching a run's status. For a
- * visitor, the run itself decides, but only if the watch began as a visitor's. Any other watch ends when its token is lowered to `call`.
+ * The check of rights for a watch of this method, in case its class is a workflow. The right `read`
+ * allows only watching a run's status. For a visitor, the run itself decides, but only if the watch
+ * began as a visitor's. Any other watch ends when its token is lowered to `call`.
  */
 export function runRights(call: Call, method: string): { readonly authorizeRun?: () => void } {
   return call.isVisitor()
@@ -250,8 +252,9 @@ export function readCall(call: Call, query: Record<string, string>): CallOptions
   if (wait !== undefined) options.wait = wait
   if (wait !== undefined && call.onWaiting) options.onWaiting = call.onWaiting
   if (!call.isVisitor()) return Object.assign(options, requestIdOptions(call))
-  // Ids are scoped by token and user, so anonymous visitors share a scope: one who guessed another's id would get that answer. The address
-  // cannot be part of the scope, because a retry may come from a new one.
+  // Ids are scoped by token and user, so anonymous visitors share a scope: one who guessed
+  // another's id would get that answer. The address cannot be part of the scope, because a retry
+  // may come from a new one.
   const { idempotencyKey, proof, jwt } = options
   const isAnonymous = proof === undefined && jwt === undefined
   if (isAnonymous && idempotencyKey !== undefined && !UNGUESSABLE.test(idempotencyKey))

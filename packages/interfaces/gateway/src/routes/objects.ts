@@ -1,6 +1,7 @@
-// The routes for one object: put, deploy, get, inspect, logs, source and delete. Most of this file is their descriptions, from which
-// docs/reference/http-api.md is generated. An answer carries a context, which names the versions that the client has seen, in a header and in its
-// ETag. If there are concurrent versions (siblings), the body lists them.
+// The routes for one object: put, deploy, get, inspect, logs, source and delete. Most of this file
+// is their descriptions, from which docs/reference/http-api.md is generated. An answer carries a
+// context, which names the versions that the client has seen, in a header and in its ETag. If there
+// are concurrent versions (siblings), the body lists them.
 
 import {
   OBJECT_LIMITS,
@@ -228,7 +229,8 @@ const GET: RouteDescription = {
   does: 'Gets an object. The response is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: for such an object it only reports that it exists, and its context.',
   right: 'read',
   isFast: true,
-  // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where the length is unknown.
+  // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where
+  // the length is unknown.
   handlesHead: true,
   query: {
     payload: PAYLOAD,
@@ -360,7 +362,10 @@ const DELETE: RouteDescription = {
 export const OBJECT_PATH = '/v1/objects/:key'
 export const ORDERED_PATH = '/v1/ordered/:key'
 
-/** Always-writable objects and ordered (linearizable) ones have the same routes. @param stopping ends all watches */
+/**
+ * Always-writable objects and ordered (linearizable) ones have the same routes.
+ * @param stopping ends all watches
+ */
 export function keySpaceRoutes(node: HalleyNode, stopping: AbortSignal): Route[] {
   const routesOf = (path: string, store: ObjectStore): Route[] => [
     ...objectRoutes(path, store, node.id),
@@ -413,7 +418,8 @@ async function put(
     send && usual
       ? toWriteResult(key, await send(usual, senderOf(call, call.signal())))
       : await putWithOptions(store, key, call, properties)
-  // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
+  // If a handler ran, the client does not know the stored value. The tag then differs from that of
+  // a get, which has to send the value.
   const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
   return writeAnswer(call, written, tagged(written, tag))
 }
@@ -460,7 +466,10 @@ async function get(
   return { status: 304, headers, body: isHead ? body : undefined }
 }
 
-/** A false If-Match must keep `onGet` from running (RFC 9110, section 13.1.1), so it is checked by a peek. */
+/**
+ * A false If-Match must keep `onGet` from running (RFC 9110, section 13.1.1), so it is checked by a
+ * peek.
+ */
 async function read(
   store: ObjectStore,
   key: string,
@@ -492,7 +501,10 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   return { status: 200, headers: versionHeaders(inspection), body: inspectBody(inspection) }
 }
 
-/** Failures, timers and sends may show a state that `onGet` hides. This node may see them, but not each of its clients. */
+/**
+ * Failures, timers and sends may show a state that `onGet` hides. This node may see them, but not
+ * each of its clients.
+ */
 function withoutSecrets(inspection: Inspection): Inspection {
   const hidden = inspection.versions
     .filter(({ handlers }) => handlers.includes('onGet'))

@@ -1,4 +1,5 @@
-// The operator's routes for messages and webhooks: cancelling and resending them, and what backups and imports need to keep them consistent.
+// The operator's routes for messages and webhooks: cancelling and resending them, and what backups
+// and imports need to keep them consistent.
 import type { CancelOptions, CutOptions, ExportedSend, OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'

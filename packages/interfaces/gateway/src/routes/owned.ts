@@ -1,4 +1,5 @@
-// The routes for owned keys. They carry signed entries as they are, so that a client can verify them without trusting this node.
+// The routes for owned keys. They carry signed entries as they are, so that a client can verify
+// them without trusting this node.
 
 import { ENTRY_BODY_BYTES, ENTRY_NAME_BYTES, type SignedEntry } from '@halley/model'
 import type { OwnedEntries } from 'halley'

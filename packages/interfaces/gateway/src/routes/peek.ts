@@ -1,11 +1,13 @@
 // Reads an object for a HEAD request or an If-Match, without running its onGet.
 //
-// Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and discarding the
-// effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows no more of such an
+// Running onGet and keeping its effects would consume whatever the object hands out, although
+// nobody receives it. Running it and discarding the effects would leak the answer for free: its
+// length and status reveal whether a guessed password is right. So HEAD shows no more of such an
 // object than `inspect` does.
 //
-// Every get here has a pin: the hash of the code that the object must have, which is code without an onGet. So the get fails if the object is
-// replaced meanwhile. The first get tries the pin for an object without code. If that fails, `inspect` tells which code the object has.
+// Every get here has a pin: the hash of the code that the object must have, which is code without
+// an onGet. So the get fails if the object is replaced meanwhile. The first get tries the pin for
+// an object without code. If that fails, `inspect` tells which code the object has.
 import { wallMs } from '@halley/clock'
 import { NO_CODE_PIN } from '@halley/model'
 import { type GetOptions, type GetResult, HalleyError, type HalleyNode } from 'halley'
@@ -21,10 +23,12 @@ interface Withheld extends Versioned {
 export async function peek(
   node: Pick<HalleyNode, 'get' | 'inspect'>,
   key: string,
-  // A user's signature (proof) only matters to handlers, and would not cover the pins that are added here.
+  // A user's signature (proof) only matters to handlers, and would not cover the pins that are
+  // added here.
   { pin, proof: _, ...asked }: GetOptions
 ): Promise<GetResult | Withheld> {
-  // These gets have no effect. They drop the idempotency key, or the client's next GET with that key would count as their retry.
+  // These gets have no effect. They drop the idempotency key, or the client's next GET with that
+  // key would count as their retry.
   const { idempotencyKey: _id, elapsedMs: _elapsed, ...options } = asked
   const getPinned = (hash: string) => node.get(key, { ...options, pin: hash }).catch(ignoreMismatch)
   const plain = (pin ?? options.ownedBy) === undefined ? await getPinned(NO_CODE_PIN) : undefined

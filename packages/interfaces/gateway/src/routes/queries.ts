@@ -1,5 +1,5 @@
-// The routes that call and watch the query functions of a class, which visitors may use like its methods (methods.ts), and those by which
-// operators read any index directly.
+// The routes that call and watch the query functions of a class, which visitors may use like its
+// methods (methods.ts), and those by which operators read any index directly.
 
 import {
   dateOfText,
@@ -197,7 +197,10 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
   }
 }
 
-/** Only the fields of the key have declared types. For the others, the filter itself takes ISO text for a date. */
+/**
+ * Only the fields of the key have declared types. For the others, the filter itself takes ISO text
+ * for a date.
+ */
 function filterWithDates(filter: unknown, types: NonNullable<IndexDefinition['types']>): unknown {
   if (!isPlainObject(filter)) return filter
   const entries = Object.entries(filter).map(([field, wanted]) => {

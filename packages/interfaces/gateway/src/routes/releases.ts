@@ -1,4 +1,5 @@
-// The routes with which `halley deploy` publishes a page, and `halley rollback` takes a deploy back (docs/build/pages.md).
+// The routes with which `halley deploy` publishes a page, and `halley rollback` takes a deploy back
+// (docs/build/pages.md).
 import { PAGE_LIMITS, type PageFile } from '@halley/class-model'
 import type { Releases } from 'halley'
 import type { Call, Route } from '../call.ts'

@@ -1,5 +1,5 @@
-// The maintenance routes. /v1/repair immediately repairs the copies of one key, or of all keys at this node, which anti-entropy would
-// otherwise do later. /v1/compact shrinks the database.
+// The maintenance routes. /v1/repair immediately repairs the copies of one key, or of all keys at
+// this node, which anti-entropy would otherwise do later. /v1/compact shrinks the database.
 import { parseKey } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'

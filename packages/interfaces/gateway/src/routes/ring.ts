@@ -1,5 +1,5 @@
-// The routes for a cluster with ring placement (docs/operate/layout.md): one shows the members as this node knows them, and one removes a member
-// permanently.
+// The routes for a cluster with ring placement (docs/operate/layout.md): one shows the members as
+// this node knows them, and one removes a member permanently.
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { invalid, readProperties } from '../parsing/read-request.ts'
@@ -62,7 +62,8 @@ async function leave(node: HalleyNode, call: Call): Promise<Answer> {
     await node.leave(member)
     return { status: 200, body: { member } }
   }
-  // If the node refuses to leave, it does so immediately. Otherwise the answer does not wait until it has left.
+  // If the node refuses to leave, it does so immediately. Otherwise the answer does not wait until
+  // it has left.
   await Promise.race([node.leave(), new Promise((resolve) => setImmediate(resolve))])
   return { status: 202, body: { member, leaving: requireRing(node).leaving } }
 }

@@ -1,4 +1,5 @@
-// The routes of rooms: a client joins one over its WebSocket (adapters/socket-rooms.ts), and an operator lists the connections.
+// The routes of rooms: a client joins one over its WebSocket (adapters/socket-rooms.ts), and an
+// operator lists the connections.
 import { createHash } from 'node:crypto'
 import { boxedFromJson, DECODER, decodeBoxedResult } from '@halley/model'
 import type { Classes } from 'halley'

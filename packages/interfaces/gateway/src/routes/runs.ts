@@ -1,5 +1,6 @@
-// The routes for the runs of workflows (docs/build/runs.md). A run is an instance of a generated class, so each of these calls or watches one
-// of its methods, with the rights of a call (methods.ts). They add what plain HTTP clients expect: paths, statuses, and waiting for the end.
+// The routes for the runs of workflows (docs/build/runs.md). A run is an instance of a generated
+// class, so each of these calls or watches one of its methods, with the rights of a call
+// (methods.ts). They add what plain HTTP clients expect: paths, statuses, and waiting for the end.
 import { boxedFromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from '@halley/model'
 import { type Classes, HalleyError, type JournalPage, type RunFilter, type RunStatus } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
@@ -326,7 +327,10 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   ]
 }
 
-/** How long a request with `wait` waits for an unknown run. A method starts a run by a message, which may arrive after the method's caller has its answer. */
+/**
+ * How long a request with `wait` waits for an unknown run. A method starts a run by a message,
+ * which may arrive after the method's caller has its answer.
+ */
 const UNKNOWN_RUN_MS = 10_000
 
 /** One request for one run. */
@@ -365,7 +369,10 @@ class AskedRun {
     return (await this.#classes.call(name, id, method, args, options)).value as T
   }
 
-  /** The status when the run has ended, or when the wait is over. It comes from a watch, which can change nothing, whatever the class. */
+  /**
+   * The status when the run has ended, or when the wait is over. It comes from a watch, which can
+   * change nothing, whatever the class.
+   */
   async status(): Promise<RunStatus> {
     const { call } = this
     const [name = '', id = ''] = call.params
@@ -385,7 +392,8 @@ class AskedRun {
         const isUnknown = seen.error?.code === 'RUN_UNKNOWN'
         if (seen.error?.code === 'RUN_FORBIDDEN' || (isUnknown && status !== undefined))
           throw seen.error
-        // The timer starts with the first result, and again with the first status, because a run that is unknown at first gets a shorter wait.
+        // The timer starts with the first result, and again with the first status, because a run
+        // that is unknown at first gets a shorter wait.
         if (status === undefined && (seen.value !== undefined || timer === undefined)) {
           clearTimeout(timer)
           const waitMs = isUnknown ? Math.min(this.#waitMs, UNKNOWN_RUN_MS) : this.#waitMs
@@ -453,7 +461,10 @@ function wholeNumber(name: string, text = '0'): number {
   throw invalid(`"${name}" has to be a whole number`)
 }
 
-/** Turns one of a run's own refusals into an answer with its HTTP status. @throws any other error */
+/**
+ * Turns one of a run's own refusals into an answer with its HTTP status.
+ * @throws any other error
+ */
 function refusalOf(error: unknown): Answer {
   if (!(error instanceof HalleyError) || !Object.hasOwn(REFUSALS, error.code)) throw error
   const { code, message, details } = error

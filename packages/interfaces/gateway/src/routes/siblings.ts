@@ -20,7 +20,9 @@ export function siblingFields(
   return { siblings: all, isConflict, error: { code, message, ...details } }
 }
 
-/** A conflict may show a single sibling. Its tag must still differ from that of a single version. */
+/**
+ * A conflict may show a single sibling. Its tag must still differ from that of a single version.
+ */
 export function tagOfRead({ found, context, siblings }: GetResult): string {
   if (!found) return tagOf(context, 0)
   return tagOf(context, siblings && Math.max(siblings.length, 2))

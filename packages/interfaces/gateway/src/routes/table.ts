@@ -1,5 +1,5 @@
-// Finds the route for a method and a path. The WebSocket adapter routes by this table. Fastify has its own router, and only asks this table
-// why a request matched nothing.
+// Finds the route for a method and a path. The WebSocket adapter routes by this table. Fastify has
+// its own router, and only asks this table why a request matched nothing.
 import type { Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 
@@ -42,7 +42,10 @@ export class RouteTable {
     return entry && { route: entry.route, encoded: entry.paramsAt.map((at) => parts[at] as string) }
   }
 
-  /** Explains why there is no route: the path is unknown, or it takes other methods, which `details.allowed` lists. */
+  /**
+   * Explains why there is no route: the path is unknown, or it takes other methods, which
+   * `details.allowed` lists.
+   */
   missing(method: string, path: string): GatewayError {
     const parts = path.split('/')
     const allowed = this.#entries

@@ -1,5 +1,6 @@
-// Turns the journal of a run into its timeline. The journal has an entry for each input, and a step begins in one entry and ends in another.
-// The timeline has one item for each step, with its duration and the beginning of its outcome, which is what a person wants to read.
+// Turns the journal of a run into its timeline. The journal has an entry for each input, and a step
+// begins in one entry and ends in another. The timeline has one item for each step, with its
+// duration and the beginning of its outcome, which is what a person wants to read.
 import { defined, type ResponseHead, toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
 
@@ -31,7 +32,9 @@ export class Timeline {
   readonly #items: TimelineItem[] = []
   readonly #pending = new Map<number, TimelineItem>()
 
-  /** @param limit the most items to keep. The start and the steps that are pending are always kept */
+  /**
+   * @param limit the most items to keep. The start and the steps that are pending are always kept
+   */
   constructor(limit: number) {
     this.#limit = limit
   }
@@ -47,7 +50,8 @@ export class Timeline {
   }
 
   /**
-   * @param endedAt when the run has completed or was cancelled, which ends the steps that it no longer waits for
+   * @param endedAt when the run has completed or was cancelled, which ends the steps that it no
+   *   longer waits for
    * @returns the items, and how many were left out at the beginning
    */
   finish(endedAt: number | undefined): { items: TimelineItem[]; omitted: number } {
@@ -92,7 +96,10 @@ export class Timeline {
   }
 }
 
-/** The state of a step that has ended without an outcome of its own, judged by the entry that ended it. */
+/**
+ * The state of a step that has ended without an outcome of its own, judged by the entry that ended
+ * it.
+ */
 function stateAfter(
   { kind, until = Infinity }: TimelineItem,
   { type, at }: JournalEntry

@@ -1,4 +1,5 @@
-// The operator's routes for the BitTorrent trackers of the whole network. See docs/more/bittorrent.md.
+// The operator's routes for the BitTorrent trackers of the whole network. See
+// docs/more/bittorrent.md.
 import type { Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import type { Advice } from '../monitoring/warnings.ts'

@@ -1,5 +1,5 @@
-// The route that watches an object: it yields the current state, and a new one after each change. The adapters stream these as server-sent
-// events over HTTP, or as messages on a WebSocket.
+// The route that watches an object: it yields the current state, and a new one after each change.
+// The adapters stream these as server-sent events over HTTP, or as messages on a WebSocket.
 
 import { PAYLOAD_BYTES } from '@halley/model'
 import type { Change, HalleyNode } from 'halley'

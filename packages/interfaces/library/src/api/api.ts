@@ -1,5 +1,5 @@
-// The library's public API: the interface of a node, and what it reports about itself. The options and results of requests are in
-// packages/dht/local-client/src/options.ts.
+// The library's public API: the interface of a node, and what it reports about itself. The options
+// and results of requests are in packages/dht/local-client/src/options.ts.
 
 import type { Storable } from '@halley/aso'
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
@@ -51,7 +51,10 @@ import type { KeysPage } from './keys.ts'
 import type { KeysOptions } from './keys-options.ts'
 
 export interface StopOptions {
-  /** Leave for good: first hand over all copies and places in groups. In a ring, that is `leave()`. Default: the node's option `leaveOnStop`. */
+  /**
+   * Leave for good: first hand over all copies and places in groups. In a ring, that is `leave()`.
+   * Default: the node's option `leaveOnStop`.
+   */
   readonly leave?: boolean
 }
 
@@ -61,13 +64,24 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   readonly id: string
   /** Multiaddrs at which other nodes reach this one. */
   addresses(): string[]
-  /** The [libp2p node](../build/libp2p.md) that this node runs on, for your own protocols. It stops with this node. */
+  /**
+   * The [libp2p node](../build/libp2p.md) that this node runs on, for your own protocols. It stops
+   * with this node.
+   */
   readonly libp2p: NodeLibp2p<Services>
-  /** Announces this node under [topics](../start/dht.md#announce-and-find-peers), and finds other peers. */
+  /**
+   * Announces this node under [topics](../start/dht.md#announce-and-find-peers), and finds other
+   * peers.
+   */
   readonly topics: JoinableTopics
-  /** The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on the always-writable ones. */
+  /**
+   * The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on
+   * the always-writable ones.
+   */
   readonly ordered: OrderedObjects
-  /** The [logs, failures and calls](../build/testing.md#finding-errors) of classes, from all nodes. */
+  /**
+   * The [logs, failures and calls](../build/testing.md#finding-errors) of classes, from all nodes.
+   */
   readonly activity: Activity
   /** The signed entries of [owned keys](../build/owned.md). */
   readonly owned: OwnedEntries
@@ -76,7 +90,8 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** The deploys of the whole application, and its [page](../build/pages.md#serving-the-page). */
   readonly releases: Releases
   /**
-   * Verifies a JWT of the [identity provider](../build/client.md#signing-in), and returns what methods get as `comet.caller.user` and `claims`.
+   * Verifies a JWT of the [identity provider](../build/client.md#signing-in), and returns what
+   * methods get as `comet.caller.user` and `claims`.
    * @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE
    */
   identify(jwt: string): Promise<{
@@ -86,54 +101,72 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
     readonly claims?: Value
   }>
   /**
-   * An instance of a class, whose methods are called as in `await node.object<Seats>('seats', 'concert').book(12)`. This sends nothing yet.
-   * @param options for each call. An `idempotencyKey` names one call, so use such an object only once
+   * An instance of a class, whose methods are called as in `await node.object<Seats>('seats',
+   * 'concert').book(12)`. This sends nothing yet.
+   * @param options for each call. An `idempotencyKey` names one call, so use such an object only
+   *   once
    */
   object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
-  /** Joins an instance of a class that extends `Room`. The [room](../build/rooms.md) is joined again if its connection is lost. */
+  /**
+   * Joins an instance of a class that extends `Room`. The [room](../build/rooms.md) is joined again
+   * if its connection is lost.
+   */
   room<T = AnyClass>(name: string, id: string, options?: NodeRoomOptions<T>): RoomHandle<T>
-  /** The [query functions](../build/indexes.md) of a class, as in `await node.queries<typeof Lot>('lot').endingSoon()`. */
+  /**
+   * The [query functions](../build/indexes.md) of a class, as in `await node.queries<typeof
+   * Lot>('lot').endingSoon()`.
+   */
   queries<Class = AnyQueries>(name: string, options?: QueryOptions): RemoteQueries<Class>
   /**
-   * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
+   * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof
+   * fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
    * @param options for each call.
    */
   workflow<W extends Workflow = AnyWorkflow>(name: string, id: string, options?: RunOptions): Run<W>
   /**
-   * Stores a plain `value`, creates an object with `code`, or with `update` gives `value` to an object's
-   * onUpdate. `code` is an ES module whose default export holds the state and the handlers, and `value` then sets
-   * properties of that state. Putting the same code again changes nothing.
+   * Stores a plain `value`, creates an object with `code`, or with `update` gives `value` to an
+   * object's onUpdate. `code` is an ES module whose default export holds the state and the
+   * handlers, and `value` then sets properties of that state. Putting the same code again changes
+   * nothing.
    * @throws HalleyError REFUSED, PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
    */
   put<_T = Value>(key: string, options: PutOptions): Promise<WriteResult>
-  /** `put` for a value of your own type. A RegExp or a function anywhere in it is a compile error that names the place. */
+  /**
+   * `put` for a value of your own type. A RegExp or a function anywhere in it is a compile error
+   * that names the place.
+   */
   put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult>
   /**
-   * Sets a value, whatever was there before: it replaces all versions without code. With `update`, the onUpdate of an
-   * object with code decides, as for a put.
-   * @throws HalleyError REFUSED, also if the object has code, and `update` or an onUpdate is missing
+   * Sets a value, whatever was there before: it replaces all versions without code. With `update`,
+   * the onUpdate of an object with code decides, as for a put.
+   * @throws HalleyError REFUSED, also if the object has code, and `update` or an onUpdate is
+   *   missing
    */
   set<_T = Value>(key: string, value: Value, options?: SetOptions): Promise<WriteResult>
   /** `set` for a value of your own type. */
   set<T = Value>(key: string, value: Sent<T>, options?: SetOptions): Promise<WriteResult>
   /**
-   * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may migrate. If there is no object, it is
-   * created. Only the object's creator may deploy: its owner's key, else the node that put it, and in a cluster with a secret any node.
+   * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may
+   * migrate. If there is no object, it is created. Only the object's creator may deploy: its
+   * owner's key, else the node that put it, and in a cluster with a secret any node.
    */
   deploy(key: string, options: DeployOptions): Promise<WriteResult>
   /**
-   * Reads an object: its onGet answers, or its state is the answer. An absent object is `found: false`, not an error.
-   * @typeParam T what the application expects, as in `node.get<Todo>('todo')`. It is not checked: other programs may have put something
-   * else
+   * Reads an object: its onGet answers, or its state is the answer. An absent object is
+   * `found: false`, not an error.
+   * @typeParam T what the application expects, as in `node.get<Todo>('todo')`. It is not checked:
+   *   other programs may have put something else
    */
   get<T = Value, _P = unknown>(key: string, options?: GetOptions): Promise<GetResult<T>>
   /** `get` with a payload of your own type. */
   get<T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult<T>>
-  // No call resolves to this overload. It exists because `ReturnType` takes the last one, and would otherwise report an unknown value.
+  // No call resolves to this overload. It exists because `ReturnType` takes the last one, and would
+  // otherwise report an unknown value.
   get<_T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult>
   /**
-   * Yields the current state of an object at once, and then each later one soon after its write. Intermediate states may be skipped, but
-   * never the last one. The loop ends when the node stops, or when `signal` is aborted.
+   * Yields the current state of an object at once, and then each later one soon after its write.
+   * Intermediate states may be skipped, but never the last one. The loop ends when the node stops,
+   * or when `signal` is aborted.
    * @throws HalleyError KEY_INVALID, …, when the loop begins
    */
   watch<T = Value, _P = Value>(
@@ -145,7 +178,10 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
     key: string,
     options?: WatchOptions<Sent<P>>
   ): AsyncGenerator<Change<T>, void, void>
-  /** Deletes an object. If it has code, its onDelete decides, and without one only its creator may. `found: false` if there was no object. */
+  /**
+   * Deletes an object. If it has code, its onDelete decides, and without one only its creator may.
+   * `found: false` if there was no object.
+   */
   delete<_P = Value>(
     key: string,
     options?: DeleteOptions
@@ -168,29 +204,33 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** The object's versions and replicas; never its state or source. */
   inspect(key: string, options?: InspectOptions): Promise<Inspection>
   /**
-   * The sources of the object's code, one for each concurrent version; empty if there is no object, or if it has no code.
+   * The sources of the object's code, one for each concurrent version; empty if there is no object,
+   * or if it has no code.
    * @throws HalleyError REFUSED unless the object's state says `source: 'public'`
    */
   source(key: string): Promise<readonly ObjectSource[]>
   /**
-   * The log output and failures of the object's handlers at this node: at most the last 256 lines. Other nodes are not asked.
+   * The log output and failures of the object's handlers at this node: at most the last 256 lines.
+   * Other nodes are not asked.
    * @param after only lines with a higher `seq`
    */
   logs(key: string, after?: number): Logged
   /**
-   * The keys that this node has copies of, in pages. Other nodes are not asked: they may have objects that this one lacks.
+   * The keys that this node has copies of, in pages. Other nodes are not asked: they may have
+   * objects that this one lacks.
    * @throws HalleyError KEY_INVALID, REQUEST_INVALID
    */
   keys(options?: KeysOptions): Promise<KeysPage>
   /** The nodes responsible for a key, nearest first. */
   lookup(key: string): Promise<string[]>
   /**
-   * Repairs the copies of one key. Without a key, starts anti-entropy: everything that this node holds is compared with the other homes.
-   * Both also happen automatically.
+   * Repairs the copies of one key. Without a key, starts anti-entropy: everything that this node
+   * holds is compared with the other homes. Both also happen automatically.
    */
   repair(key?: string): Promise<RepairReport>
   /**
-   * The objects of the whole network, a page at a time. Writes continue meanwhile: each object is as it was when its page was read.
+   * The objects of the whole network, a page at a time. Writes continue meanwhile: each object is
+   * as it was when its page was read.
    * @param next the `next` of the page before
    */
   export(next?: string): Promise<ExportPage>
@@ -202,8 +242,8 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    */
   readonly setAside: SetAside
   /**
-   * A snapshot of this node's database, as `halley backup` saves it, taken when the first bytes are read. A
-   * caller that stops early has to call `return`, as `for…of` does.
+   * A snapshot of this node's database, as `halley backup` saves it, taken when the first bytes are
+   * read. A caller that stops early has to call `return`, as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>
   /**
@@ -212,8 +252,9 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    */
   compact(): Promise<Compacted>
   /**
-   * Stores an object from an export in place of the existing one. No handler runs. A value without an `owner` under the key of an
-   * instance [becomes that instance](../build/modelling.md#importing-values).
+   * Stores an object from an export in place of the existing one. No handler runs. A value without
+   * an `owner` under the key of an instance [becomes that
+   * instance](../build/modelling.md#importing-values).
    * @returns no versions if all had expired, and nothing was written
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */
@@ -225,46 +266,59 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** The nodes that this one knows, as `halley peers` shows them. */
   peers(): PeerView[]
   /**
-   * This node's network coordinate, learned from measured round trips. The distance between two coordinates estimates the round trip time
-   * between their nodes (see `distance`). Absent until the first round trip is measured.
+   * This node's network coordinate, learned from measured round trips. The distance between two
+   * coordinates estimates the round trip time between their nodes (see `distance`). Absent until
+   * the first round trip is measured.
    */
   coordinates(): Coordinate | undefined
   /** This node's state and counters, as `halley status` shows them. */
   status(): Status
-  /** Latency histograms since the start: disk commits, answers of other nodes, and runs of handlers. */
+  /**
+   * Latency histograms since the start: disk commits, answers of other nodes, and runs of handlers.
+   */
   timings(): readonly Timing[]
-  /** Whether objects lack copies, and whether another node may be stopped: counted now, together with the other nodes. */
+  /**
+   * Whether objects lack copies, and whether another node may be stopped: counted now, together
+   * with the other nodes.
+   */
   health(): Promise<HealthView>
-  /** Whether a load balancer should send requests to this node. With `ordered`, at least half of the groups must serve as well. */
+  /**
+   * Whether a load balancer should send requests to this node. With `ordered`, at least half of the
+   * groups must serve as well.
+   */
   readiness(options?: {
     /** Also requires that at least half of the groups serve. Default: false. */
     readonly ordered?: boolean
   }): Readiness
   /**
-   * Prepares a stop: from now on `readiness` reports that the node is not ready, but requests are still served. Resolves when load
-   * balancers have had time to notice: after `ms`, or by default after 10 s if `readiness` was called in the last minute, and otherwise at
-   * once.
+   * Prepares a stop: from now on `readiness` reports that the node is not ready, but requests are
+   * still served. Resolves when load balancers have had time to notice: after `ms`, or by default
+   * after 10 s if `readiness` was called in the last minute, and otherwise at once.
    */
   drain(ms?: number): Promise<void>
   /** The ring as this node sees it; absent if keys are placed in the overlay. */
   ring(): RingView | undefined
   /**
-   * Hinted handoff: the homes for which this node keeps copies until they return. At most 100 are listed, those with the most copies first.
+   * Hinted handoff: the homes for which this node keeps copies until they return. At most 100 are
+   * listed, those with the most copies first.
    */
   hints(): HintsView
   /**
-   * Leaves the ring permanently. Resolves when other members know it and all copies have reached their new homes, which takes as long as
-   * copying them. The node then only waits to be stopped. With the id of another member: removes that member, which is permanently gone.
+   * Leaves the ring permanently. Resolves when other members know it and all copies have reached
+   * their new homes, which takes as long as copying them. The node then only waits to be stopped.
+   * With the id of another member: removes that member, which is permanently gone.
    * @throws HalleyError RING_ABSENT, MEMBER_UNKNOWN, LAST_MEMBER
    */
   leave(member?: string): Promise<void>
   /** Resolves when this node has left the ring permanently, whoever asked for it. */
   readonly departed: Promise<void>
   /**
-   * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may not come back first
-   * [hands over](../operate/open-network.md#retire-a-node) what it holds. A node that a Raft group needs for its majority waits up to a minute
-   * for a successor. Idempotent: the first call decides.
-   * @throws HalleyError HANDOVER_INCOMPLETE if it was to leave for good. The node has stopped nevertheless.
+   * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may
+   * not come back first [hands over](../operate/open-network.md#retire-a-node) what it holds. A
+   * node that a Raft group needs for its majority waits up to a minute for a successor. Idempotent:
+   * the first call decides.
+   * @throws HalleyError HANDOVER_INCOMPLETE if it was to leave for good. The node has stopped
+   *   nevertheless.
    */
   stop(options?: StopOptions): Promise<void>
 }
@@ -289,15 +343,22 @@ export type ObjectStore = Pick<
 >
 
 /**
- * Objects whose events have one order, and whose requests take effect exactly once. `keys` lists those of the whole cluster, and `lookup`
- * names the members of the key's group, its leader first. Any method may throw NO_MAJORITY.
+ * Objects whose events have one order, and whose requests take effect exactly once. `keys` lists
+ * those of the whole cluster, and `lookup` names the members of the key's group, its leader first.
+ * Any method may throw NO_MAJORITY.
  */
 export interface OrderedObjects extends ObjectStore {
-  /** The ordered objects as of one moment, a page at a time. With `classes`, only their instances and Halley's own objects. */
+  /**
+   * The ordered objects as of one moment, a page at a time. With `classes`, only their instances
+   * and Halley's own objects.
+   */
   export(
     next?: string,
     options?: {
-      /** Exports only the instances of these classes, and Halley's own objects. Default: all objects. */
+      /**
+       * Exports only the instances of these classes, and Halley's own objects. Default: all
+       * objects.
+       */
       readonly classes?: readonly string[]
     }
   ): Promise<ExportPage>
@@ -309,46 +370,59 @@ export interface OrderedObjects extends ObjectStore {
   /** An object with many rows takes several pages. */
   exportOne(key: string, options?: ExportOneOptions): Promise<ExportPage>
   /**
-   * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object is replaced with its last entry.
-   * Revisions are first [raised](../operate/backup.md#revisions) above those of any source. `keepRevisions` skips that, for an export of this cluster.
-   * If the revisions cannot be raised, the import fails before the object is replaced.
+   * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object
+   * is replaced with its last entry. Revisions are first [raised](../operate/backup.md#revisions)
+   * above those of any source. `keepRevisions` skips that, for an export of this cluster. If the
+   * revisions cannot be raised, the import fails before the object is replaced.
    * @throws HalleyError CONFLICT if an earlier part of its rows is missing
    */
   import(
     key: string,
     versions: readonly ExportedVersion[],
     options?: ImportOptions & {
-      /** Does not raise the revisions first. This is for an export of the same cluster. Default: false. */
+      /**
+       * Does not raise the revisions first. This is for an export of the same cluster. Default:
+       * false.
+       */
       readonly keepRevisions?: boolean
     } & ExportedRows
   ): Promise<WriteResult>
   /**
-   * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
-   * wait, and a send that is imported twice is recognised.
+   * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with
+   * `isImport` for the whole import: timers then wait, and a send that is imported twice is
+   * recognised.
    */
   importSends(
     sends: readonly ExportedSend[],
     options?: Pick<ImportOptions, 'dryRun'>
   ): Promise<void>
   /**
-   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where
-   * a restore finds them. `export` takes its own.
+   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the
+   * databases, where a restore finds them. `export` takes its own.
    */
   cut(options: CutOptions): Promise<Cut>
   /**
-   * How many messages have taken effect between classes, by `SENDER/RECEIVER`. `halley undo` compares these counts.
+   * How many messages have taken effect between classes, by `SENDER/RECEIVER`. `halley undo`
+   * compares these counts.
    */
   traffic(): Promise<Record<string, number>>
-  /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */
+  /**
+   * Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED.
+   * @returns how many
+   */
   cancel(key: string, options?: CancelOptions): Promise<number>
   /** The messages and webhooks that have failed for good in the last seven days. */
   readonly failed: FailedSends
-  /** The state of the groups, as their members report it now. There are none until the cluster's first ordered request. */
+  /**
+   * The state of the groups, as their members report it now. There are none until the cluster's
+   * first ordered request.
+   */
   groups(): Promise<readonly GroupView[]>
   /**
-   * Makes each group without a majority continue from its longest log that can be found. Writes that only the missing members had are lost.
-   * If no node knows of any groups, this one creates them. The keys of [missing homes](../internals/open-network.md#not-found) become free.
-   * With `dryRun` it only says what it would do.
+   * Makes each group without a majority continue from its longest log that can be found. Writes
+   * that only the missing members had are lost. If no node knows of any groups, this one creates
+   * them. The keys of [missing homes](../internals/open-network.md#not-found) become free. With
+   * `dryRun` it only says what it would do.
    */
   recover(options?: {
     /** Only reports what the recovery would do. Default: false. */
@@ -359,9 +433,15 @@ export interface OrderedObjects extends ObjectStore {
 export type ImportOptions = Ownership & {
   /** Only if there is no object. */
   readonly ifAbsent?: boolean
-  /** Only if the object is still as it was in the answer with this context. `*`: only if there is an object. */
+  /**
+   * Only if the object is still as it was in the answer with this context. `*`: only if there is an
+   * object.
+   */
   readonly ifMatch?: string
-  /** Replaces an instance only while `classes.hold` holds back the calls of its class, for at least another 15 seconds. */
+  /**
+   * Replaces an instance only while `classes.hold` holds back the calls of its class, for at least
+   * another 15 seconds.
+   */
   readonly whileHeld?: boolean
   /** Only checks the input, and stores nothing. */
   readonly dryRun?: boolean
@@ -385,16 +465,21 @@ export interface ExportOneOptions {
 export interface Recovery {
   /** There were no groups, and this node has created them. */
   readonly founded: boolean
-  /** The groups that had no majority, in their state before the recovery. One without a `survivor` begins empty. */
+  /**
+   * The groups that had no majority, in their state before the recovery. One without a `survivor`
+   * begins empty.
+   */
   readonly groups: readonly GroupView[]
   /** How many homes of always-writable objects this node was waiting for, if any. */
   readonly missingHomes?: number
 }
 
 /**
- * A value to send, of the application's own type. TypeScript does not accept an interface as a `Value`, because other code could add
- * properties to it. The overloads that take a `Value` serve functions that know nothing more specific about their argument. All overloads
- * of a method have the same number of type parameters; only then does the compiler infer the argument types of a test double's functions.
+ * A value to send, of the application's own type. TypeScript does not accept an interface as a
+ * `Value`, because other code could add properties to it. The overloads that take a `Value` serve
+ * functions that know nothing more specific about their argument. All overloads of a method have
+ * the same number of type parameters; only then does the compiler infer the argument types of a
+ * test double's functions.
  */
 type Sent<T> = (Storable<T> & {}) | null
 
@@ -407,9 +492,15 @@ export interface PeerView {
   readonly connected: boolean
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
-  /** Both nodes have closed their unused connection. The peer still counts as connected, and the next message opens another. */
+  /**
+   * Both nodes have closed their unused connection. The peer still counts as connected, and the
+   * next message opens another.
+   */
   readonly idle?: true
-  /** The peer stores nothing: it is a [visiting node](../operate/open-network.md#use-it-from-a-program), is on probation, or is leaving. */
+  /**
+   * The peer stores nothing: it is a [visiting
+   * node](../operate/open-network.md#use-it-from-a-program), is on probation, or is leaving.
+   */
   readonly visitor?: true
   /** The round-trip time, as measured on the connection. */
   readonly rttMs?: number
@@ -424,13 +515,22 @@ export interface Status {
   readonly id: string
   /** The addresses at which other nodes can dial this one. */
   readonly addresses: readonly string[]
-  /** How the homes of a key are chosen. `xor`: the nodes nearest to it. `ring`: by the partitions of a ring. */
+  /**
+   * How the homes of a key are chosen. `xor`: the nodes nearest to it. `ring`: by the partitions of
+   * a ring.
+   */
   readonly placement: 'xor' | 'ring'
-  /** Why the node [stores nothing](../operate/open-network.md#use-it-from-a-program) at the moment. Absent if it is a home. */
+  /**
+   * Why the node [stores nothing](../operate/open-network.md#use-it-from-a-program) at the moment.
+   * Absent if it is a home.
+   */
   readonly role?: 'visitor' | 'probation' | 'leaving'
   /** The cluster of the node, and whether the node fits into it. */
   readonly cluster?: ClusterView
-  /** The names of the cluster that [users](../build/client.md#users) sign requests for. Absent if it has no id yet. */
+  /**
+   * The names of the cluster that [users](../build/client.md#users) sign requests for. Absent if it
+   * has no id yet.
+   */
   readonly audience?: readonly string[]
   /** Whether other nodes can dial this one, and what it relays for nodes that cannot be dialled. */
   readonly reach?: ReachView
@@ -438,7 +538,10 @@ export interface Status {
   readonly quorum: Quorum
   /** The limits of objects with code at this node. */
   readonly limits?: ObjectLimits
-  /** The limits of deployed code. Absent if strangers can join the cluster: deployed code then has `limits`. */
+  /**
+   * The limits of deployed code. Absent if strangers can join the cluster: deployed code then has
+   * `limits`.
+   */
   readonly deployedLimits?: ObjectLimits
   /** The versions of Halley that this node and its peers run. */
   readonly programs: ProgramsView
@@ -446,7 +549,10 @@ export interface Status {
   readonly peers: number
   /** Absent until a round trip is measured. */
   readonly coordinates?: Coordinate
-  /** How far this machine's clock is ahead of most nodes' clocks; negative if it is behind. Absent if less than a minute. */
+  /**
+   * How far this machine's clock is ahead of most nodes' clocks; negative if it is behind. Absent
+   * if less than a minute.
+   */
   readonly clockAheadMs?: number
   /** Current warnings for the operator, a sentence each, such as a disk that refuses writes. */
   readonly warnings: readonly string[]
@@ -458,17 +564,25 @@ export interface Status {
   readonly copies?: CopiesView
   /** Absent if the database is in memory. */
   readonly disk?: DiskView
-  /** How many copies of always-writable objects this node stores, including those of deleted ones. */
+  /**
+   * How many copies of always-writable objects this node stores, including those of deleted ones.
+   */
   readonly records: number
   /** The milliseconds since the node started. */
   readonly uptimeMs: number
-  /** Requests and operations in progress, and hints: copies that this node keeps for nodes that are down. */
+  /**
+   * Requests and operations in progress, and hints: copies that this node keeps for nodes that are
+   * down.
+   */
   readonly load: Readonly<Record<string, number>>
   /** The current use of budgets and storage. */
   readonly budgets: BudgetsView
   /** The groups of ordered objects. Absent if this node knows of none. */
   readonly groups?: GroupsView
-  /** The messages and webhooks that wait in the groups which this node leads, and the age of the oldest. */
+  /**
+   * The messages and webhooks that wait in the groups which this node leads, and the age of the
+   * oldest.
+   */
   readonly outbox?: {
     /** How many messages and webhooks wait. */
     readonly sends: number
@@ -485,7 +599,10 @@ export interface Status {
 export type GroupCounts = Readonly<Record<GroupView['state'], number>>
 
 export interface GroupsView {
-  /** The states of all groups. The node asks their members when a node has come or gone, and every few seconds while a group does not serve. */
+  /**
+   * The states of all groups. The node asks their members when a node has come or gone, and every
+   * few seconds while a group does not serve.
+   */
   readonly states: GroupCounts
   /** The groups for which this node has data but hears from no leader. */
   readonly leaderless: number
@@ -499,7 +616,10 @@ export interface GroupsView {
   readonly receiptBytes?: number
 }
 
-/** How many copies always-writable objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */
+/**
+ * How many copies always-writable objects have. With up to 64 nodes, all objects are counted;
+ * otherwise only those of which this node has a copy.
+ */
 export interface CopiesView {
   /** Includes objects that were deleted in the last few days. */
   readonly objects: number
@@ -507,7 +627,10 @@ export interface CopiesView {
   readonly short: readonly number[]
   /** The share of the keys that could not be counted, from 0 to 1, because nodes did not answer. */
   readonly unknown: number
-  /** Estimated time until no copy is missing, at the repair rate of the last minute. Absent if there is no repair, or it cannot finish. */
+  /**
+   * Estimated time until no copy is missing, at the repair rate of the last minute. Absent if there
+   * is no repair, or it cannot finish.
+   */
   readonly repairedInMs?: number
   /** Other nodes that refuse writes, and so get no copies. Absent if there are none. */
   readonly refusing?: readonly RefusingNode[]
@@ -564,7 +687,10 @@ export interface Readiness {
   readonly reasons: readonly string[]
 }
 
-/** Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see packages/dht/model/wire.md. */
+/**
+ * Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see
+ * packages/dht/model/wire.md.
+ */
 export interface ProgramsView {
   /** The version of Halley that this node runs. */
   readonly version: string
@@ -572,7 +698,10 @@ export interface ProgramsView {
   readonly forms: number
   /** The latest form that this node and the others read. Later ones are not used. */
   readonly readByAll: number
-  /** How many other members (docs/operate/upgrading.md) run each version. Without a version: they have never been connected. */
+  /**
+   * How many other members (docs/operate/upgrading.md) run each version. Without a version: they
+   * have never been connected.
+   */
   readonly others: readonly {
     /** A version of Halley. Absent for members that have never been connected. */
     readonly version?: string

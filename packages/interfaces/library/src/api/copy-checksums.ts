@@ -1,5 +1,6 @@
-// Tells a cache in the node's process whether the node's own copy of an object has changed, at a fraction of the cost of a get.
-// It bypasses quorums and handlers, so it is no part of HalleyNode, and only Halley's own applications can import its type.
+// Tells a cache in the node's process whether the node's own copy of an object has changed, at a
+// fraction of the cost of a get. It bypasses quorums and handlers, so it is no part of HalleyNode,
+// and only Halley's own applications can import its type.
 import { crc32 } from 'node:zlib'
 import { keyBytes, parseKey } from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'

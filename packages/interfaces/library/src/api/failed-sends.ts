@@ -1,5 +1,6 @@
-// `node.ordered.failed`: lists, resends and discards the messages and webhooks (sends) that have failed for good. Each Raft group keeps the
-// failed sends of its objects, as "dead letters" (ordered/order/src/outbox/dead-letters.ts).
+// `node.ordered.failed`: lists, resends and discards the messages and webhooks (sends) that have
+// failed for good. Each Raft group keeps the failed sends of its objects, as "dead letters"
+// (ordered/order/src/outbox/dead-letters.ts).
 
 import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/cores'
 import { checked, invalidRequest, refuseUnknown } from '@halley/local-client'
@@ -29,7 +30,10 @@ export interface FailedFilter extends Selection {
 export interface ResendOptions extends FailedFilter {
   /** Also resends messages. Their senders may have made up for the failure, as with a refund. */
   readonly force?: boolean | undefined
-  /** Webhooks get a new Idempotency-Key, for a destination that repeats its error for the old one. It cannot recognise a duplicate then. */
+  /**
+   * Webhooks get a new Idempotency-Key, for a destination that repeats its error for the old one.
+   * It cannot recognise a duplicate then.
+   */
   readonly newId?: boolean | undefined
 }
 
@@ -65,7 +69,10 @@ export interface Resent {
 export interface FailedSends {
   /** A page of the sends that are kept because they have failed. */
   list(listing?: FailedListing): Promise<FailedPage>
-  /** Puts them back into their outboxes. The sender's onAnswer learns of a success, but not of a second failure. */
+  /**
+   * Puts them back into their outboxes. The sender's onAnswer learns of a success, but not of a
+   * second failure.
+   */
   resend(options: ResendOptions): Promise<Resent>
   /** Deletes the failed sends that match the filter, and returns how many there were. */
   discard(filter: FailedFilter): Promise<number>
@@ -82,7 +89,10 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
   const pageOf = (group: number, afterSerial: string | undefined, withContent = false) =>
     ask({ kind: 'dead', group, afterSerial, withContent })
 
-  /** The dead letters that match the filter, one page of one group at a time. `following` is the cursor after the page. */
+  /**
+   * The dead letters that match the filter, one page of one group at a time. `following` is the
+   * cursor after the page.
+   */
   async function* pages({ key, id, to, next }: FailedListing) {
     const isValid =
       [key, to].every((text) => text === undefined || typeof text === 'string') &&
@@ -121,7 +131,10 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     return { ...summaryOf(letter), ...(args !== undefined && { args }), options }
   }
 
-  /** The matching letters, by group. All are found before any is changed, so that a send which fails again meanwhile is not resent twice. */
+  /**
+   * The matching letters, by group. All are found before any is changed, so that a send which fails
+   * again meanwhile is not resent twice.
+   */
   async function selected({
     key,
     id,
@@ -136,7 +149,9 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     return byGroup
   }
 
-  /** Asks for a change of the letters, a page at a time. Resolves to the number that were changed. */
+  /**
+   * Asks for a change of the letters, a page at a time. Resolves to the number that were changed.
+   */
   async function change(
     letters: Letter[],
     askFor: (serials: string[]) => Promise<{ count: number }>

@@ -1,5 +1,5 @@
-// The options for listing keys, and their validation. Both key spaces use them: always-writable objects (keys.ts) and ordered ones
-// (ordered.ts).
+// The options for listing keys, and their validation. Both key spaces use them: always-writable
+// objects (keys.ts) and ordered ones (ordered.ts).
 import { refuseUnknown } from '@halley/local-client'
 import { ModelError, parseKey } from '@halley/model'
 
@@ -10,14 +10,20 @@ export interface KeysOptions {
   readonly after?: string
   /** The maximum number of keys in a page, 1 to 1,000. Default: 100. */
   readonly limit?: number
-  /** For ordered objects on an open network: leaves out the groups that refuse this node, instead of failing. Default: false. */
+  /**
+   * For ordered objects on an open network: leaves out the groups that refuse this node, instead of
+   * failing. Default: false.
+   */
   readonly partial?: boolean
 }
 
 const DEFAULT_LIMIT = 100
 const MAX_KEYS = 1_000
 
-/** The options with their defaults. @throws ModelError KEY_INVALID, REQUEST_INVALID; HalleyError REQUEST_INVALID */
+/**
+ * The options with their defaults.
+ * @throws ModelError KEY_INVALID, REQUEST_INVALID; HalleyError REQUEST_INVALID
+ */
 export function checkKeysOptions(options: KeysOptions): Required<Omit<KeysOptions, 'partial'>> {
   refuseUnknown('keys', options, { prefix: true, after: true, limit: true, partial: true })
   const { prefix = '', after = '', limit = DEFAULT_LIMIT } = options

@@ -1,7 +1,9 @@
-// Lists the keys that this node has copies of, in the order of their UTF-8 bytes, a page at a time. Other nodes are not asked.
+// Lists the keys that this node has copies of, in the order of their UTF-8 bytes, a page at a time.
+// Other nodes are not asked.
 //
-// Records are stored in the order of their keys. So the keys with one prefix are adjacent, and a page reads only them. It reads whole
-// records, since only these tell whether an object still exists. Other requests are served in between.
+// Records are stored in the order of their keys. So the keys with one prefix are adjacent, and a
+// page reads only them. It reads whole records, since only these tell whether an object still
+// exists. Other requests are served in between.
 
 import { setImmediate } from 'node:timers/promises'
 import { type Key, keyBytes, keyFromBytes, type Millis, unlessInvalid } from '@halley/model'
@@ -19,7 +21,9 @@ export interface KeysPage {
   readonly unread: readonly string[]
   /** With `partial`: the groups that were left out, if any, as `group 3`. */
   readonly silent?: readonly string[]
-  /** Present if there may be further keys, even if this page has none: the `after` of the next page. */
+  /**
+   * Present if there may be further keys, even if this page has none: the `after` of the next page.
+   */
   readonly next?: string
 }
 
@@ -29,7 +33,10 @@ const COPY_OVERHEAD_BYTES = 4 * 1024
 /** Bytes that are read without yielding to other requests. */
 const YIELD_EVERY_BYTES = 1024 * 1024
 
-/** A page ends when it has read this many bytes, even if it has no keys: all these copies may be of deleted objects. */
+/**
+ * A page ends when it has read this many bytes, even if it has no keys: all these copies may be of
+ * deleted objects.
+ */
 const PAGE_BYTES = 64 * YIELD_EVERY_BYTES
 
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID; StorageError CLOSED */
@@ -75,8 +82,8 @@ export async function listKeys(
 function spanOf(prefix: string, after: string): { after?: Uint8Array; before?: Uint8Array } {
   const afterBytes = after === '' ? undefined : keyBytes(after)
   if (prefix === '') return afterBytes === undefined ? {} : { after: afterBytes }
-  // No key contains the byte 255, because UTF-8 never does. So these two bounds lie right before and right after the keys with the prefix:
-  // for "ab", they are "aa\xff" and "ab\xff".
+  // No key contains the byte 255, because UTF-8 never does. So these two bounds lie right before
+  // and right after the keys with the prefix: for "ab", they are "aa\xff" and "ab\xff".
   const start = Buffer.from([...keyBytes(prefix), 255])
   const before = Buffer.from(start)
   start[start.length - 2]! -= 1

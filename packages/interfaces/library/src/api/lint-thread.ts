@@ -1,4 +1,5 @@
-// The thread in which a node lints larger programs (linter.ts). It answers each text with its warnings.
+// The thread in which a node lints larger programs (linter.ts). It answers each text with its
+// warnings.
 import { parentPort } from 'node:worker_threads'
 import { warningsOf } from '@halley/aso/lint'
 

@@ -1,7 +1,9 @@
-// Runs the linter of `halley try` on the code that a node's clients store, so that the library, HTTP and the commands warn alike.
+// Runs the linter of `halley try` on the code that a node's clients store, so that the library,
+// HTTP and the commands warn alike.
 //
-// Its findings depend only on the code. That code may be a stranger's, so the work is limited by its size, which the linter's cost is
-// proportional to. Checks run after a successful write, and one at a time, so that the node serves other requests in between.
+// Its findings depend only on the code. That code may be a stranger's, so the work is limited by
+// its size, which the linter's cost is proportional to. Checks run after a successful write, and
+// one at a time, so that the node serves other requests in between.
 import { setImmediate } from 'node:timers/promises'
 import type { Warning } from '@halley/aso/lint'
 import type { PutOptions } from '@halley/local-client'
@@ -9,13 +11,19 @@ import { isBundle, LruMap, sourceOf } from '@halley/model'
 import type { LintWorker } from './lint-worker.ts'
 import { type Findings, findingsOf, programIn, type Writes, withWarnings } from './warnings.ts'
 
-/** A program of this size takes about 10 ms. Larger ones go to a thread, which takes far longer to start, and ends when it is idle. */
+/**
+ * A program of this size takes about 10 ms. Larger ones go to a thread, which takes far longer to
+ * start, and ends when it is idle.
+ */
 const INLINE_CHARACTERS = 4 * 1024
 const CACHED_SOURCES = 16
 
 export class Linter {
   readonly #cache = new LruMap<string, Findings>(CACHED_SOURCES)
-  /** The last check that each client is waiting for, by its address. Only a client's first one is in the queue, so the clients take turns. */
+  /**
+   * The last check that each client is waiting for, by its address. Only a client's first one is in
+   * the queue, so the clients take turns.
+   */
   readonly #lastOfClient = new Map<string, Promise<unknown>>()
   #queue: Promise<unknown> = Promise.resolve()
   #worker: LintWorker | undefined
@@ -41,7 +49,8 @@ export class Linter {
   #enqueue(code: string, signal: AbortSignal | undefined): Promise<Findings> {
     const { promise, resolve } = Promise.withResolvers<Findings>()
     this.#queue = this.#queue.then(async () => {
-      // A concurrent put may have brought the same code. Clients that hang up must not be able to fill the queue.
+      // A concurrent put may have brought the same code. Clients that hang up must not be able to
+      // fill the queue.
       const known = this.#cache.get(code) ?? (signal?.aborted ? [] : undefined)
       if (known !== undefined) return resolve(known)
       // The write has taken effect, so a fault of the linter must not fail it.

@@ -1,4 +1,5 @@
-// What a listing says about one object. It is apart from keys.ts, which needs a disk, because the test network also runs in browsers.
+// What a listing says about one object. It is apart from keys.ts, which needs a disk, because the
+// test network also runs in browsers.
 import { activeSiblings, defined, type Key, type Millis, type ObjectRecord } from '@halley/model'
 
 /** An object of which the node has a copy. */

@@ -1,5 +1,5 @@
-// The methods with which an operator watches a node, drains it and changes its ring. They do no I/O of their own, so a real node
-// (running-node.ts) and a node of the test network share them.
+// The methods with which an operator watches a node, drains it and changes its ring. They do no I/O
+// of their own, so a real node (running-node.ts) and a node of the test network share them.
 import type { NodeClasses } from '@halley/classes'
 import type { Node, NodeOptions } from '@halley/cores'
 import { HalleyError, refuseUnknown } from '@halley/local-client'
@@ -72,11 +72,13 @@ function peersOf({ network, node }: OperatedParts): PeerView[] {
 
 function statusOf(parts: OperatedParts): Status {
   const { network, node, counters, settings, deployedLimits, health } = parts
-  // Anti-entropy: the comparisons in flight, and the copies of which this node is no longer a home, and which it has yet to hand over.
+  // Anti-entropy: the comparisons in flight, and the copies of which this node is no longer a home,
+  // and which it has yet to hand over.
   const { inFlight, leftovers } = node.copies.comparisons
   const role = node.standing?.role ?? 'home'
   const audience = parts.audience.names
-  // The core says how far the other nodes are ahead of this one; the status says how far this node is ahead of them.
+  // The core says how far the other nodes are ahead of this one; the status says how far this node
+  // is ahead of them.
   const clockAheadMs = -node.clockAhead(health.clock.steady(), health.clock.wall())
   return {
     id: network.self,
@@ -110,7 +112,9 @@ function statusOf(parts: OperatedParts): Status {
   }
 }
 
-/** The ring as this node sees it, for objects with `n` copies. Undefined if the node has no ring. */
+/**
+ * The ring as this node sees it, for objects with `n` copies. Undefined if the node has no ring.
+ */
 export function ringView(
   node: Node,
   self: string,

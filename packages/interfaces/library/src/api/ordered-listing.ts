@@ -1,5 +1,6 @@
-// Lists and exports ordered objects, for `node.ordered` (ordered.ts). The objects are spread over the Raft groups, so a listing asks the leader
-// of each group. `keys` merges their pages by key. Exports and scans read one group after another.
+// Lists and exports ordered objects, for `node.ordered` (ordered.ts). The objects are spread over
+// the Raft groups, so a listing asks the leader of each group. `keys` merges their pages by key.
+// Exports and scans read one group after another.
 import type { Scan } from '@halley/classes'
 import { wallMs } from '@halley/clock'
 import { groupOf, type Listed, type Listing, type Page } from '@halley/cores'
@@ -29,7 +30,10 @@ import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
-/** Objects on a page of a scan. A page is made in one iteration of the event loop, so one with their records has fewer. */
+/**
+ * Objects on a page of a scan. A page is made in one iteration of the event loop, so one with their
+ * records has fewer.
+ */
 const PAGE_OBJECTS = { keysOnly: 1_000, withRecords: 250 }
 
 /** The bytes of rows after which a page of an export ends. */
@@ -61,7 +65,8 @@ export class OrderedListing {
     const pages = answers.filter((page) => page !== undefined)
     const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
     const objects = pages.flatMap((page) => page.objects).sort((a, b) => compareKeys(a.key, b.key))
-    // The merged page ends at the earliest key at which any group's page was cut, because that group may have more keys right after it.
+    // The merged page ends at the earliest key at which any group's page was cut, because that
+    // group may have more keys right after it.
     const pageEnds = [
       ...pages.flatMap(({ next }) => next ?? []),
       ...(objects.length > limit ? [objects[limit - 1]?.key as string] : [])
@@ -85,7 +90,10 @@ export class OrderedListing {
     }
   }
 
-  /** Reads one page of one group. The page's `next` is a cursor, which moves on to the next group when this one is finished. */
+  /**
+   * Reads one page of one group. The page's `next` is a cursor, which moves on to the next group
+   * when this one is finished.
+   */
   async #scanGroups(
     cursor: string | undefined,
     wanted: Pick<Listing, 'prefix' | 'withRecords' | 'cut'>
@@ -102,7 +110,8 @@ export class OrderedListing {
   }
 
   /**
-   * One page of an export. An object with rows may take several pages. The cursor then names that object, and says how far its rows were read.
+   * One page of an export. An object with rows may take several pages. The cursor then names that
+   * object, and says how far its rows were read.
    * @param cut the id of the consistent snapshot to read, if there is one
    */
   async exportPage(
@@ -127,7 +136,8 @@ export class OrderedListing {
       unread.push(...found.page.unread)
       bytes += found.bytes
       if (found.next === undefined && bytes < EXPORTED_ROW_BYTES) continue
-      // The page ends at this object. The next page lists the later keys again, the damaged ones too.
+      // The page ends at this object. The next page lists the later keys again, the damaged ones
+      // too.
       unread.push(...listed.unread.filter((other) => compareKeys(other, key) < 0))
       return {
         objects,
@@ -173,7 +183,10 @@ export class OrderedListing {
     return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
   }
 
-  /** One page of the objects with a prefix, for the sweep of a class. A group that refuses this node is skipped, and named in `silent`. */
+  /**
+   * One page of the objects with a prefix, for the sweep of a class. A group that refuses this node
+   * is skipped, and named in `silent`.
+   */
   async scan(prefix: string, cursor?: string, withRecords = false): ReturnType<Scan> {
     const page = await unlessFails(REFUSED, this.#scanGroups(cursor, { prefix, withRecords }))
     if (page === undefined) {
@@ -202,8 +215,9 @@ export class OrderedListing {
 }
 
 /**
- * How many keys each group lists for a page. Hashing spreads the keys, so a group has more than this
- * about once in a million pages: five standard deviations above the mean. The page then ends early.
+ * How many keys each group lists for a page. Hashing spreads the keys, so a group has more than
+ * this about once in a million pages: five standard deviations above the mean. The page then ends
+ * early.
  */
 function shareOfGroup(limit: number, groups: number): number {
   const mean = limit / groups

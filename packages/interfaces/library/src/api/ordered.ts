@@ -1,5 +1,6 @@
-// `node.ordered`: the key space of ordered objects in the library (api.ts). These are linearizable, and are divided among Raft groups.
-// Requests go through the same client as those of always-writable objects.
+// `node.ordered`: the key space of ordered objects in the library (api.ts). These are linearizable,
+// and are divided among Raft groups. Requests go through the same client as those of
+// always-writable objects.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
@@ -31,7 +32,10 @@ import { OrderedListing } from './ordered-listing.ts'
 export interface OrderedParts {
   /** Makes a client that maps its keys into the ordered key space with this function. */
   readonly clientWith: (mark: (key: string) => Key) => Client
-  /** Returns the state of all groups. `order.recover` also forces the recovery of those without a majority. */
+  /**
+   * Returns the state of all groups. `order.recover` also forces the recovery of those without a
+   * majority.
+   */
   readonly survey: (
     type: 'order.survey' | 'order.recover',
     only?: readonly number[]
@@ -39,16 +43,25 @@ export interface OrderedParts {
   readonly ask: AskLeader
   readonly logs: Logs
   readonly importCatalog: Arrivals['importCatalog']
-  /** Hooks for classes: `importing` wraps each step of an import, and `recovered` follows a recovery. Both may bring back outdated instances. */
+  /**
+   * Hooks for classes: `importing` wraps each step of an import, and `recovered` follows a
+   * recovery. Both may bring back outdated instances.
+   */
   readonly importing?: Arrivals['importing']
   readonly recovered?: Arrivals['recovered']
   /** The number of homes of always-writable objects that `order.recover` would stop waiting for. */
   readonly missingHomes?: () => number
   /** Checks an entry of an import against the classes. Default: it is stored as it is. */
   readonly admit?: Arrivals['admit']
-  /** For raising the revisions before an import (backup/revisions.ts). If absent, an import leaves the revisions as they are. */
+  /**
+   * For raising the revisions before an import (backup/revisions.ts). If absent, an import leaves
+   * the revisions as they are.
+   */
   readonly raising?: { readonly wall: () => number }
-  /** This node's id, and the rules by which it expects the others to treat it. Default: a private cluster. */
+  /**
+   * This node's id, and the rules by which it expects the others to treat it. Default: a private
+   * cluster.
+   */
   readonly standing?: { readonly self: string; readonly trust: PeerRules }
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
@@ -66,7 +79,10 @@ const ROWS_OPTIONS = {
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
 
-/** Builds `node.ordered` (the field `api`), and the functions with which the implementation of classes scans ordered objects. */
+/**
+ * Builds `node.ordered` (the field `api`), and the functions with which the implementation of
+ * classes scans ordered objects.
+ */
 export function orderedApi({
   clientWith,
   survey,
@@ -87,7 +103,8 @@ export function orderedApi({
   const ask = throwingFailures(askLeader)
   const client = clientWith(unreserved)
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
-  // Listing must not create the groups, so that a cluster without ordered objects stays without them.
+  // Listing must not create the groups, so that a cluster without ordered objects stays without
+  // them.
   const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
   const raise =
     raising &&
@@ -133,7 +150,10 @@ export function orderedApi({
     return recovery
   }
 
-  /** A node that may be unnamed begins with the groups of others, so that their refusal leaves its own groups and missing homes as they are. */
+  /**
+   * A node that may be unnamed begins with the groups of others, so that their refusal leaves its
+   * own groups and missing homes as they are.
+   */
   async function recoverForeign(): Promise<GroupView[]> {
     if (!standing || mayExport(standing.trust, standing.self)) return []
     const { self } = standing
@@ -251,7 +271,10 @@ export function orderedApi({
   return { api, scanOrdered, findOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
 }
 
-/** Only a group's survivor knows whom it obeys, and it refuses in silence. One that obeys leaves its epoch before it answers the next poll. */
+/**
+ * Only a group's survivor knows whom it obeys, and it refuses in silence. One that obeys leaves its
+ * epoch before it answers the next poll.
+ */
 function hasRefused(before: GroupView | undefined, after: GroupView): boolean {
   if (before?.state !== 'lost' || after.state !== 'lost' || after.era !== before.era) return false
   return before.revision > 0 && after.survivor === before.survivor
@@ -272,7 +295,8 @@ function checkedOrderedKey(key: string): Key {
 
 /** Marks a key as ordered. Refuses the keys of Halley's own objects. */
 function unreserved(key: string): Key {
-  // Not every key with the reserved prefix is refused: the BitTorrent gateway keeps its feed through this API.
+  // Not every key with the reserved prefix is refused: the BitTorrent gateway keeps its feed
+  // through this API.
   if (!isOwnKey(orderedKey(key))) return orderedKey(key)
   throw new ModelError(
     'KEY_INVALID',

@@ -1,5 +1,6 @@
-// `node.owned`: reads and writes the signed entries of owned keys (docs/build/owned.md). The node verifies them. Signing and encrypting need a
-// user's secrets, so they are left to packages/interfaces/client/src/owned.
+// `node.owned`: reads and writes the signed entries of owned keys (docs/build/owned.md). The node
+// verifies them. Signing and encrypting need a user's secrets, so they are left to
+// packages/interfaces/client/src/owned.
 
 import type { Asked, Client, Counters, OwnedEntries, OwnedOptions } from '@halley/local-client'
 import { checked, errorOf, HalleyError, refuseUnknown } from '@halley/local-client'

@@ -1,5 +1,6 @@
-// The object that `createNode` returns. It implements the library's public interface (HalleyNode, api.ts) by delegating to the parts that
-// assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
+// The object that `createNode` returns. It implements the library's public interface (HalleyNode,
+// api.ts) by delegating to the parts that assemble-node.ts has built: the client for requests, and
+// the driver, network and storage for status and operators' commands.
 
 import { type Activity, objectOf, queriesOf, type Releases, workflowOf } from '@halley/classes'
 import type { Metered } from '@halley/clock'

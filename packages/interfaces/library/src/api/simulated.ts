@@ -1,4 +1,5 @@
-// The parts of a node's interface that the test network (packages/measuring/testing) builds on its simulated cores, as running-node.ts does on real ones.
+// The parts of a node's interface that the test network (packages/measuring/testing) builds on its
+// simulated cores, as running-node.ts does on real ones.
 export { ClassActivity, releasesOf } from '@halley/classes'
 export { Counters, checked, checkedAsync, exportPage, pageQuery } from '@halley/local-client'
 export { isSigned } from '../auth/signatures.ts'

@@ -1,4 +1,5 @@
-// Adds the linter's findings to the result of a put or a deploy. It is apart from linter.ts, because the test network uses it too, also in a browser.
+// Adds the linter's findings to the result of a put or a deploy. It is apart from linter.ts,
+// because the test network uses it too, also in a browser.
 import type { Warning } from '@halley/aso/lint'
 import { type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
 import type { ObjectStore } from './api.ts'
@@ -54,7 +55,10 @@ export function programIn(code: string): string {
   return code.replace(SOURCE_MAP, '')
 }
 
-/** What a node reports about a program. @param placed the linter's warnings, at their places in the author's files */
+/**
+ * What a node reports about a program.
+ * @param placed the linter's warnings, at their places in the author's files
+ */
 export function findingsOf(placed: readonly Warning[]): Findings {
   const warnings = [...placed]
   const omitted = warnings.splice(MAX_WARNINGS).length

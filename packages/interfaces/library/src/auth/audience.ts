@@ -1,11 +1,12 @@
-// Computes and checks the audience (the claim `aud`) of a request that a user has signed. It names the cluster, so that the signature is
-// valid in one cluster only. An audience has three parts, of which the two tags are short hashes:
+// Computes and checks the audience (the claim `aud`) of a request that a user has signed. It names
+// the cluster, so that the signature is valid in one cluster only. An audience has three parts, of
+// which the two tags are short hashes:
 //
 //   5f1c0a9be2d47733.9d2f01c4.7be0a1f3        its id · a tag of its name · a tag of its secret
 //
-// The id alone is not enough. Several clusters may have the stored id `none`, and a cluster that was started
-// on the backups of another has the same id as that one. A tag may be empty, because a name or a secret is
-// rolled out node by node.
+// The id alone is not enough. Several clusters may have the stored id `none`, and a cluster that
+// was started on the backups of another has the same id as that one. A tag may be empty, because a
+// name or a secret is rolled out node by node.
 import { scryptSync } from 'node:crypto'
 import { sha256 } from '@halley/model'
 import type { StoredCluster } from '@halley/network'
@@ -30,7 +31,10 @@ export class Audience {
     this.#isSecretRequired = secrets.length > 0 && !secretOptional
   }
 
-  /** The audiences that clients should sign for. Every node that this one admits accepts one of them. Empty while the cluster has no id. */
+  /**
+   * The audiences that clients should sign for. Every node that this one admits accepts one of
+   * them. Empty while the cluster has no id.
+   */
   get names(): string[] {
     const { id } = this.kept
     const tags = this.#isSecretRequired ? this.#tags : ['']
@@ -48,8 +52,8 @@ export class Audience {
   }
 
   /**
-   * Clients see the tags, so guessing a secret from one has to be slow. Each takes about 50 ms, so they are computed on demand and not at
-   * the start.
+   * Clients see the tags, so guessing a secret from one has to be slow. Each takes about 50 ms, so
+   * they are computed on demand and not at the start.
    */
   get #tags(): readonly string[] {
     this.#secretTags ??= this.#secrets.map((secret) =>

@@ -1,5 +1,6 @@
-// Verifies the Ed25519 signatures of users. packages/dht/request-path/src/request/proofs.ts decides what has to be signed, and gets this function from
-// the driver, so that the simulator can replace it.
+// Verifies the Ed25519 signatures of users. packages/dht/request-path/src/request/proofs.ts decides
+// what has to be signed, and gets this function from the driver, so that the simulator can replace
+// it.
 import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import { verifySmallOrder } from '@halley/model/small-order'

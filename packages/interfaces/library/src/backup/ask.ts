@@ -1,4 +1,5 @@
-// How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
+// How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares
+// the questions and their answers.
 
 import { eachOf } from '@halley/clock'
 import type { AnswerTo, Question } from '@halley/cores'
@@ -21,10 +22,16 @@ export function throwingFailures(ask: AskLeader): Ask {
   }
 }
 
-/** More questions at once would only wait for each other, and then be repeated as if their leaders had failed. */
+/**
+ * More questions at once would only wait for each other, and then be repeated as if their leaders
+ * had failed.
+ */
 const GROUPS_AT_ONCE = 64
 
-/** Calls `ask` for the groups 0 to `groups - 1`, and resolves to their answers. After a failure no further group is asked. */
+/**
+ * Calls `ask` for the groups 0 to `groups - 1`, and resolves to their answers. After a failure no
+ * further group is asked.
+ */
 export async function askEachGroup<T>(
   groups: number,
   ask: (group: number) => Promise<T>

@@ -1,10 +1,14 @@
-// Streams a copy of the database to a client that may read slowly, or stop. The copy is read from a snapshot, and while that is open, the
-// database reuses none of its pages and grows with every write. Three rules bound that:
+// Streams a copy of the database to a client that may read slowly, or stop. The copy is read from a
+// snapshot, and while that is open, the database reuses none of its pages and grows with every
+// write. Three rules bound that:
 //
-//   1. Once the database has grown by GROWTH_BYTES, the rest of the copy is written to a temporary file, the spool, and the snapshot is closed.
-//      A client that reads may be saving the copy on the same disk, so the spool leaves room for that.
-//   2. If there is no room for a spool, the snapshot stays open, and the copy ends when its client has read nothing for a minute.
-//   3. If the copy waits for a spool that others hold, or its own takes the last room, it ends when its client has read nothing for ten minutes.
+//   1. Once the database has grown by GROWTH_BYTES, the rest of the copy is written to a temporary
+//      file, the spool, and the snapshot is closed. A client that reads may be saving the copy on
+//      the same disk, so the spool leaves room for that.
+//   2. If there is no room for a spool, the snapshot stays open, and the copy ends when its client
+//      has read nothing for a minute.
+//   3. If the copy waits for a spool that others hold, or its own takes the last room, it ends when
+//      its client has read nothing for ten minutes.
 //
 // A copy that harms nobody waits for its client indefinitely.
 //
@@ -18,7 +22,10 @@ import type { DiskHealth } from '../health/disk-health.ts'
 
 /** What the nodes of `createNode` have besides their public interface. */
 export interface CopyStreams {
-  /** The bytes of `copy()`. The stream fails if its reader stops for too long, and the disk suffers from that. */
+  /**
+   * The bytes of `copy()`. The stream fails if its reader stops for too long, and the disk suffers
+   * from that.
+   */
   copyStream(): Readable
 }
 
@@ -32,13 +39,19 @@ export interface CopyParts {
 const GROWTH_BYTES = 16 * 1024 * 1024
 const CHECK_MS = 250
 
-/** The kernel buffers megabytes for a connection, so a slow client shows no progress for a long time. */
+/**
+ * The kernel buffers megabytes for a connection, so a slow client shows no progress for a long
+ * time.
+ */
 const UNREAD_MS = { stalled: 60_000, abandoned: 600_000 }
 
 /** Spools at a time. Each may be as large as the database. */
 const SPOOLS = 2
 
-/** A spool leaves this much of the disk to the database: a share of its size, and at least these bytes. */
+/**
+ * A spool leaves this much of the disk to the database: a share of its size, and at least these
+ * bytes.
+ */
 const RESERVE = { share: 0.25, bytes: 64 * 1024 * 1024 }
 
 /** The stream's chunks. They are small, so that a slow client's progress shows. */
@@ -115,7 +128,8 @@ class Copy extends Readable {
       const frame = this.#nextFrame()
       if (frame === undefined) return null
       this.#frame = frame
-      // A socket that a fast client drains takes every write at once, and would never yield to the event loop.
+      // A socket that a fast client drains takes every write at once, and would never yield to the
+      // event loop.
       await setImmediate()
     }
     const piece = this.#frame.subarray(0, PIECE_BYTES)

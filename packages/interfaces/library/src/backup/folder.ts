@@ -1,5 +1,5 @@
-// Works on data folders without starting a node. It saves a backup (the stream of `HalleyNode.copy`) as a
-// folder, and reads the objects in folders.
+// Works on data folders without starting a node. It saves a backup (the stream of
+// `HalleyNode.copy`) as a folder, and reads the objects in folders.
 
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +22,8 @@ import { exportSends, FIRST_SENDS, flawOf } from './outbox.ts'
 import { entriesOf } from './rows.ts'
 
 /**
- * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one, or gets a new one.
+ * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one,
+ * or gets a new one.
  * @throws HalleyError DAMAGED if the copy was cut off
  */
 export function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
@@ -30,12 +31,15 @@ export function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Prom
 }
 
 /**
- * The objects in the data folders of one or several nodes, which must not be running. Where the nodes differ, their versions are merged.
- * Ordered objects follow, each from the longest log of its group.
- * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything readable has been yielded.
+ * The objects in the data folders of one or several nodes, which must not be running. Where the
+ * nodes differ, their versions are merged. Ordered objects follow, each from the longest log of its
+ * group.
+ * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything
+ * readable has been yielded.
  * @param keys only these objects; none means all
  * @param cut reads the ordered objects as of this consistent snapshot, if all groups have it
- * @param orderedPrefix only ordered objects. Unless keys are named, only those whose keys begin with this
+ * @param orderedPrefix only ordered objects. Unless keys are named, only those whose keys begin
+ *   with this
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, CORRUPT_VALUE, …
  */
 export async function* readCopies(
@@ -71,7 +75,8 @@ export async function* readCopies(
 }
 
 /**
- * The messages and webhooks that wait in the same folders, a page at a time. The last page may have a `flaw`.
+ * The messages and webhooks that wait in the same folders, a page at a time. The last page may have
+ * a `flaw`.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export function readSends(
@@ -93,8 +98,9 @@ export function readSends(
 }
 
 /**
- * Yields one summary if the folders know of ordered objects: the cluster's id as their contexts have it, their highest revision, the time of that
- * revision, and why some objects may be missing (`flaws`).
+ * Yields one summary if the folders know of ordered objects: the cluster's id as their contexts
+ * have it, their highest revision, the time of that revision, and why some objects may be missing
+ * (`flaws`).
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export function surveyCopies(
@@ -169,7 +175,10 @@ function* recordsOf(
   }
 }
 
-/** Each key with the merge of its copies. All storages list their keys in the same order, so only one record of each is in memory at a time. */
+/**
+ * Each key with the merge of its copies. All storages list their keys in the same order, so only
+ * one record of each is in memory at a time.
+ */
 function* mergedRecords(
   storages: readonly Storage[],
   damaged: Set<Key>
@@ -193,7 +202,10 @@ function* mergedRecords(
   }
 }
 
-/** A list with the storage's copy of the key. Empty if there is none, or if it is damaged. @param known the copy's bytes, if they were read already */
+/**
+ * A list with the storage's copy of the key. Empty if there is none, or if it is damaged.
+ * @param known the copy's bytes, if they were read already
+ */
 function intactCopy(
   storage: Storage,
   key: Key,

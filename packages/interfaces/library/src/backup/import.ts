@@ -1,13 +1,14 @@
-// Imports one entry of an export: an object, or a part of its rows. A large ordered object comes in several entries, and only the last has its
-// versions (rows.ts).
+// Imports one entry of an export: an object, or a part of its rows. A large ordered object comes in
+// several entries, and only the last has its versions (rows.ts).
 //
-// Before an ordered object is stored, the revisions of all Raft groups are raised above those of any source cluster, so that fencing tokens keep
-// growing (revisions.ts). That cannot be undone, so every check that can refuse the entry comes first:
+// Before an ordered object is stored, the revisions of all Raft groups are raised above those of
+// any source cluster, so that fencing tokens keep growing (revisions.ts). That cannot be undone, so
+// every check that can refuse the entry comes first:
 //
 //   check its form ──► check it against its class ──► check `ifAbsent` ──► stage its rows ──► raise the revisions ──► store it
 //
-// To stage rows is to store them aside, where they are hidden until the object is stored, and otherwise expire. A dry run ends after the check
-// against the class.
+// To stage rows is to store them aside, where they are hidden until the object is stored, and
+// otherwise expire. A dry run ends after the check against the class.
 import { type Arrivals, CATALOG_KEY, UNDER_HASH } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
 import {
@@ -25,7 +26,10 @@ import type { ImportOptions, OrderedObjects } from '../api/api.ts'
 import type { Ask } from './ask.ts'
 import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
-/** `admit` checks an entry against the deployed classes. `importing` wraps each write, so that sweeps wait for the import. */
+/**
+ * `admit` checks an entry against the deployed classes. `importing` wraps each write, so that
+ * sweeps wait for the import.
+ */
 type Hooks = Pick<Arrivals, 'admit' | 'importing'>
 
 interface OrderedImportParts extends Hooks {
@@ -34,7 +38,10 @@ interface OrderedImportParts extends Hooks {
   readonly ask: Ask
   readonly hasGroups: () => Promise<boolean>
   readonly importCatalog: Arrivals['importCatalog']
-  /** Raises the revisions of all groups, and rejects if that fails. If undefined, the revisions stay as they are. */
+  /**
+   * Raises the revisions of all groups, and rejects if that fails. If undefined, the revisions stay
+   * as they are.
+   */
   readonly raise: (() => Promise<void>) | undefined
 }
 
@@ -62,7 +69,8 @@ export async function importOrdered(
   ...[key, given, options = {}]: Parameters<OrderedObjects['import']>
 ): ReturnType<OrderedObjects['import']> {
   const { client, ask } = parts
-  // `own` is the rows that the entry itself has. `part` is the rows to import: those, or else the rows that `admit` has added.
+  // `own` is the rows that the entry itself has. `part` is the rows to import: those, or else the
+  // rows that `admit` has added.
   const own = rowsPart(options)
   const request = checkForm(client, key, given, options, own?.token)
   const nothing = () => client.sendRestore(request, { dryRun: true })
@@ -117,7 +125,10 @@ const OPTION_NAMES: OptionNames<ImportOptions & ExportedObject & { keepRevisions
   }
 }
 
-/** Validates the entry, and returns the request that would store it as it is. @param staged the token that names the entry's rows */
+/**
+ * Validates the entry, and returns the request that would store it as it is.
+ * @param staged the token that names the entry's rows
+ */
 function checkForm(
   client: Client,
   key: string,
@@ -136,7 +147,10 @@ function checkForm(
   return request
 }
 
-/** Refuses what the leader would refuse (dht/objects/src/events/ordered.ts), and what would damage Halley's own objects. */
+/**
+ * Refuses what the leader would refuse (dht/objects/src/events/ordered.ts), and what would damage
+ * Halley's own objects.
+ */
 function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
   const [version] = versions
   if (version === undefined) return
@@ -149,7 +163,8 @@ function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
   const hash = UNDER_HASH.exec(key)?.[1]
   if (hash === undefined) return
   const { value } = version
-  // A large source is stored in pieces. Its own key holds only their number, which cannot be checked against the hash.
+  // A large source is stored in pieces. Its own key holds only their number, which cannot be
+  // checked against the hash.
   if (typeof value === 'number') return
   if (!(typeof value === 'string' || value instanceof Uint8Array) || sha256(value) !== hash)
     throw new HalleyError(

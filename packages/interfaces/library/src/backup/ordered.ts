@@ -1,6 +1,7 @@
-// Exports all ordered objects and their outboxes as of one moment. The first page takes a consistent snapshot (snapshot.ts), the
-// following ones read the objects, and the last ones the messages and webhooks (sends). If the snapshot is lost meanwhile, they read the
-// current state, and the last page says so.
+// Exports all ordered objects and their outboxes as of one moment. The first page takes a
+// consistent snapshot (snapshot.ts), the following ones read the objects, and the last ones the
+// messages and webhooks (sends). If the snapshot is lost meanwhile, they read the current state,
+// and the last page says so.
 import { wallMs } from '@halley/clock'
 import { decodeCursor, type ExportPage, encodeCursor, isWhole } from '@halley/local-client'
 import { isPlainObject } from '@halley/model'
@@ -27,7 +28,10 @@ interface Cursor {
   readonly sends?: SendsCursor | undefined
 }
 
-/** The snapshot's lease: its length, how often it is renewed, and how long it lasts after the last page, which a client may request again. */
+/**
+ * The snapshot's lease: its length, how often it is renewed, and how long it lasts after the last
+ * page, which a client may request again.
+ */
 const LEASE = { ms: 600_000, renewMs: 60_000, lastMs: 40_000 }
 
 /**

@@ -1,8 +1,11 @@
-// Exports and imports the outboxes of the Raft groups: the sends (messages and webhooks) that wait, and those that have failed for good. An
-// export reads them from a running cluster or from a backup. ordered/order/src/outbox explains how sends are stored and delivered.
+// Exports and imports the outboxes of the Raft groups: the sends (messages and webhooks) that wait,
+// and those that have failed for good. An export reads them from a running cluster or from a
+// backup. ordered/order/src/outbox explains how sends are stored and delivered.
 //
-// A send of the kind `request` is a workflow's `fetch`, and a dead letter is a send that has failed. The `envelope` is a send's metadata. Its `allowance` is
-// how many further sends it may cause. `born` names the sender's incarnation, and stays empty here, because the importing leader fills it in.
+// A send of the kind `request` is a workflow's `fetch`, and a dead letter is a send that has
+// failed. The `envelope` is a send's metadata. Its `allowance` is how many further sends it may
+// cause. `born` names the sender's incarnation, and stays empty here, because the importing leader
+// fills it in.
 
 import {
   answered,
@@ -94,7 +97,10 @@ async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typ
   }
 }
 
-/** A message that still waits may have run already. It is then exported with the answer that its receiver remembers, so that it does not run again. */
+/**
+ * A message that still waits may have run already. It is then exported with the answer that its
+ * receiver remembers, so that it does not run again.
+ */
 async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typeof exportSends> {
   const { group } = from
   const page = await outboxes.sends(group, from.after)
@@ -105,8 +111,8 @@ async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<ty
     const recorded = records.get(to) ?? outboxes.received(orderedKey(to), group)
     records.set(to, recorded)
     const answer = answerTo(send.serial, await recorded)
-    // `wasTold`: the sender knows of an earlier failure, and gets no second answer. So this failure is left out, and the message fails again
-    // after the import.
+    // `wasTold`: the sender knows of an earlier failure, and gets no second answer. So this failure
+    // is left out, and the message fails again after the import.
     return answer === undefined || (answer.error && send.wasTold) ? send : answered(send, answer)
   })
   const sends = (await Promise.all(resolved)).filter(isNeeded).map(exportedSend)
@@ -120,12 +126,18 @@ async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<ty
   return { sends, next }
 }
 
-/** Whether a send has to be exported. One that has its answer is finished, unless the sender's onAnswer has yet to get that answer. */
+/**
+ * Whether a send has to be exported. One that has its answer is finished, unless the sender's
+ * onAnswer has yet to get that answer.
+ */
 function isNeeded({ answer, envelope }: SavedSend): boolean {
   return answer === undefined || envelope.wantsAnswer
 }
 
-/** Why sends may be lost or repeated when the export is imported, or undefined. @param isAtCut all of it was read from one consistent snapshot */
+/**
+ * Why sends may be lost or repeated when the export is imported, or undefined.
+ * @param isAtCut all of it was read from one consistent snapshot
+ */
 export function flawOf(
   { hasMessages, damaged }: SendsCursor,
   isAtCut: boolean
@@ -188,14 +200,19 @@ async function bySendersGroup<T extends SavedSend>(
   groupCount: () => Promise<number>,
   sends: readonly T[]
 ) {
-  // If all senders were deleted, no imported object has created the Raft groups. Any query creates them, even this empty one.
+  // If all senders were deleted, no imported object has created the Raft groups. Any query creates
+  // them, even this empty one.
   if (sends.length > 0 && (await groupCount()) === 0)
     await ask({ kind: 'resend', group: 0, sends: [] })
   const groups = await groupCount()
   return Map.groupBy(sends, ({ envelope }) => groupOf(orderedKey(envelope.from), groups))
 }
 
-/** Offers each sender's group an empty import, so that none stores its sends if another would refuse this node. @throws HalleyError NOT_A_HOME */
+/**
+ * Offers each sender's group an empty import, so that none stores its sends if another would refuse
+ * this node.
+ * @throws HalleyError NOT_A_HOME
+ */
 export async function checkMayImport(
   ask: Ask,
   groupCount: () => Promise<number>,

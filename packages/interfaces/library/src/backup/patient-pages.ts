@@ -1,5 +1,5 @@
-// Keeps a long export from failing because a node is busy for a moment. A node that misses one page is asked for no further ones, and an export
-// of a million keys has 4,000 pages.
+// Keeps a long export from failing because a node is busy for a moment. A node that misses one page
+// is asked for no further ones, and an export of a million keys has 4,000 pages.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 
@@ -12,7 +12,10 @@ interface Page {
 const PATIENCE_MS = 12_000
 const FIRST_PAUSE_MS = 250
 
-/** Collects a page whose nodes have all answered the page before. It tries again while one is silent, and once if a copy was not read, which may be damaged. */
+/**
+ * Collects a page whose nodes have all answered the page before. It tries again while one is
+ * silent, and once if a copy was not read, which may be damaged.
+ */
 export async function collectPatiently<P extends Page>(collect: () => Promise<P>): Promise<P> {
   const until = steadyMs() + PATIENCE_MS
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {

@@ -1,7 +1,8 @@
-// Lists, exports and imports the rows of ordered objects. This is for operators, so no handler runs.
+// Lists, exports and imports the rows of ordered objects. This is for operators, so no handler
+// runs.
 //
-// In an export, rows that fit into one page are in the entry of their object. Otherwise they come before the object, in numbered parts. All
-// entries of one object have the same `series`:
+// In an export, rows that fit into one page are in the entry of their object. Otherwise they come
+// before the object, in numbered parts. All entries of one object have the same `series`:
 //
 //   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
 
@@ -103,7 +104,8 @@ export interface RowsExport {
 }
 
 /**
- * The next entries of an object with rows. Undefined if it cannot be read: it is damaged, or its snapshot is lost again and again.
+ * The next entries of an object with rows. Undefined if it cannot be read: it is damaged, or its
+ * snapshot is lost again and again.
  * @param name the key as clients see it
  * @param cut the consistent snapshot to read, if there is one
  */
@@ -161,7 +163,10 @@ export function entriesOf(
 
 // ── import ──
 
-/** The rows of one entry of an export. The Raft group stages them: it stores them aside until the object itself is imported. */
+/**
+ * The rows of one entry of an export. The Raft group stages them: it stores them aside until the
+ * object itself is imported.
+ */
 export interface RowsPart {
   /** Names the staged rows of the object, up to and including this part. */
   readonly token: string
@@ -171,7 +176,10 @@ export interface RowsPart {
   readonly rows?: RowsPage['rows']
 }
 
-/** Undefined if the object has no rows. @throws HalleyError REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE */
+/**
+ * Undefined if the object has no rows.
+ * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE
+ */
 export function rowsPart(entry: ExportedRows): RowsPart | undefined {
   const { rows, series = '', part = 0 } = entry
   if (
@@ -183,7 +191,8 @@ export function rowsPart(entry: ExportedRows): RowsPart | undefined {
   const encoded = rows && checked(() => encodeRows(rows))
   const after = part === 0 ? undefined : stagingToken(series, part - 1)
   if (encoded === undefined) return after === undefined ? undefined : { token: after }
-  // Rows in the entry of their object have no series. They are named by their hash, which distinguishes them from those of a concurrent import.
+  // Rows in the entry of their object have no series. They are named by their hash, which
+  // distinguishes them from those of a concurrent import.
   const name = entry.series ?? sha256(encodeValue(encoded, 'the rows', Number.POSITIVE_INFINITY))
   return { token: stagingToken(name, part), after, rows: encoded }
 }
@@ -225,7 +234,10 @@ function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
   )
 }
 
-/** A room's connection without its gateway, so that it leaves the room as soon as it is imported. Its client, if it still has one, joins again. */
+/**
+ * A room's connection without its gateway, so that it leaves the room as soon as it is imported.
+ * Its client, if it still has one, joins again.
+ */
 function abandoned({ key, value, connection }: ExportedRow): Value {
   if (connection !== true || !isConnectionName(key) || !isConnectionId(key.slice(1)))
     throw invalidRequest('a row with "connection" has to be as in an export')

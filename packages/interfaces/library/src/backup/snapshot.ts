@@ -1,8 +1,11 @@
-// Takes a consistent snapshot, which the API calls a cut: the state of all ordered objects and their outboxes as of one moment. All Raft groups
-// go through three steps together (ordered/order/src/objects/consistent-snapshots.ts): `paused` stops the delivery of messages, `marked` fixes
-// the moment, and `kept` resumes delivery and keeps the snapshot until its lease ends.
+// Takes a consistent snapshot, which the API calls a cut: the state of all ordered objects and
+// their outboxes as of one moment. All Raft groups go through three steps together
+// (ordered/order/src/objects/consistent-snapshots.ts): `paused` stops the delivery of messages,
+// `marked` fixes the moment, and `kept` resumes delivery and keeps the snapshot until its lease
+// ends.
 //
-// The same question to the groups also pauses them for an import (the step `importing`), and raises their revisions.
+// The same question to the groups also pauses them for an import (the step `importing`), and raises
+// their revisions.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { GroupView, Query } from '@halley/cores'
@@ -12,11 +15,20 @@ import { type Ask, askEachGroup } from './ask.ts'
 export interface CutOptions {
   /** Renews this snapshot. Absent: begins one. */
   readonly id?: string | undefined
-  /** The snapshot is for an import: it saves nothing, and no timer runs and nothing is sent while it lasts. */
+  /**
+   * The snapshot is for an import: it saves nothing, and no timer runs and nothing is sent while it
+   * lasts.
+   */
   readonly isImport?: boolean | undefined
-  /** The snapshot ends after this many milliseconds, unless it is renewed. At most an hour; 0 ends it now. */
+  /**
+   * The snapshot ends after this many milliseconds, unless it is renewed. At most an hour; 0 ends
+   * it now.
+   */
   readonly leaseMs: number
-  /** Instead of taking a snapshot, makes all later revisions exceed this one. All nodes have to run this version. */
+  /**
+   * Instead of taking a snapshot, makes all later revisions exceed this one. All nodes have to run
+   * this version.
+   */
   readonly above?: number | undefined
 }
 
@@ -29,7 +41,10 @@ export interface Cut {
 
 type Step = Query<'step'>['step']
 
-/** If this node fails while it takes a snapshot, timers and sends wait this long. A group elects a new leader in less. */
+/**
+ * If this node fails while it takes a snapshot, timers and sends wait this long. A group elects a
+ * new leader in less.
+ */
 const PAUSE_MS = 5_000
 
 /** Each step goes through all groups, so with many groups the pause has to be longer. */
@@ -46,24 +61,32 @@ export function isCutId(id: unknown): id is string {
   return typeof id === 'string' && /^[0-9a-f]{16}$/.test(id)
 }
 
-/** Raises the revisions of all groups above `above`, and resolves to the revision of each group. With `above` 0, it only reads them. */
+/**
+ * Raises the revisions of all groups above `above`, and resolves to the revision of each group.
+ * With `above` 0, it only reads them.
+ */
 export function raiseRevisions(ask: Ask, groups: number, above: number): Promise<number[]> {
   return askEachGroup(groups, (group) => raiseRevision(ask, group, above))
 }
 
 async function raiseRevision(ask: Ask, group: number, above: number): Promise<number> {
-  // A group takes the step `paused` without a lease as a raise, and the snapshot's id as the revision in hex.
+  // A group takes the step `paused` without a lease as a raise, and the snapshot's id as the
+  // revision in hex.
   const cut = above.toString(16).padStart(16, '0')
   return (await ask({ kind: 'step', group, cut, step: 'paused', leaseMs: 0 })).count
 }
 
-/** A status poll knows the lengths of the logs, but only a leader knows how far an import has raised the revisions. */
+/**
+ * A status poll knows the lengths of the logs, but only a leader knows how far an import has raised
+ * the revisions.
+ */
 export async function withRaisedRevision(ask: Ask, view: GroupView): Promise<GroupView> {
   if (view.state !== 'serving') return view
   const late = setTimeout(LEADER_MS, undefined, { ref: false })
   try {
     const next = await Promise.race([raiseRevision(ask, view.group, 0), late])
-    // The leader names the revision of an absent object, which is one more than that of the last entry.
+    // The leader names the revision of an absent object, which is one more than that of the last
+    // entry.
     return next === undefined ? view : { ...view, revision: Math.max(view.revision, next - 1) }
   } catch (error) {
     // The poll's own report shows what is wrong with the group.
@@ -109,13 +132,15 @@ export async function takeCut(
     (await askEachGroup(groups, (group) => stepAt(group, step, ms))).every(Boolean)
   if (given !== undefined)
     return { id, isIntact: await stepAll(isImport ? 'importing' : 'kept', leaseMs) }
-  // This step does nothing to an unknown snapshot. It finds a group that does not serve before the others are paused.
+  // This step does nothing to an unknown snapshot. It finds a group that does not serve before the
+  // others are paused.
   await stepAll('kept', 0)
   await stepAll(isImport ? 'importing' : 'paused', isImport ? leaseMs : pauseMs)
   if (isImport) return { id, isIntact: true }
   await stepAll('marked', pauseMs)
   if (await stepAll('kept', leaseMs)) return { id, isIntact: true }
-  // The snapshot is lost: the pause of some group has run out while another group was slow. End it, and try again.
+  // The snapshot is lost: the pause of some group has run out while another group was slow. End it,
+  // and try again.
   await stepAll('kept', 0)
   return attempts > 1
     ? takeCut(ask, groupCount, { leaseMs }, attempts - 1)

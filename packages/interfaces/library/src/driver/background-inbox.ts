@@ -1,8 +1,8 @@
 // Holds the messages of background work back, and feeds them to the cores in slices (slices.ts).
 //
-// A node that is being refilled has up to 1,536 copies in flight, and they may all arrive in one read
-// of a socket. Taken at once, they would block the event loop for hundreds of milliseconds. This way
-// the messages of requests overtake them.
+// A node that is being refilled has up to 1,536 copies in flight, and they may all arrive in one
+// read of a socket. Taken at once, they would block the event loop for hundreds of milliseconds.
+// This way the messages of requests overtake them.
 import type { Input } from '@halley/cores'
 import type { Message, NodeId } from '@halley/model'
 import { Slices } from './slices.ts'

@@ -1,12 +1,18 @@
-// The driver's timer, which wakes the node at its next deadline, and detectors for clock jumps and for process pauses. The clocks
-// themselves are in packages/dht/clock.
+// The driver's timer, which wakes the node at its next deadline, and detectors for clock jumps and
+// for process pauses. The clocks themselves are in packages/dht/clock.
 import { every, steadyMs, wallMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
 
-/** Where the cores' clock has its zero. Its readings start low, because V8 allocates each number above 2³¹. They start well above 0, which means "never". */
+/**
+ * Where the cores' clock has its zero. Its readings start low, because V8 allocates each number
+ * above 2³¹. They start well above 0, which means "never".
+ */
 const ORIGIN_MS = Math.floor(steadyMs()) - 2 ** 27
 
-/** The monotonic clock in whole milliseconds, as the cores take it. Its readings cannot be compared with those of `steadyMs`. */
+/**
+ * The monotonic clock in whole milliseconds, as the cores take it. Its readings cannot be compared
+ * with those of `steadyMs`.
+ */
 export function steadyNow(): Millis {
   return Math.floor(steadyMs() - ORIGIN_MS)
 }
@@ -19,22 +25,29 @@ interface Timed {
 /**
  * Fires at the node's next deadline.
  *
- * Every message may change the deadline, and finding it means asking all cores. So it is looked up once per iteration of the event loop.
- * Usually it has moved later. Then the running timer is left alone, and is set again for the remainder when it fires.
+ * Every message may change the deadline, and finding it means asking all cores. So it is looked up
+ * once per iteration of the event loop. Usually it has moved later. Then the running timer is left
+ * alone, and is set again for the remainder when it fires.
  */
 export class Alarm {
   readonly #timed: Timed
   readonly #fire: () => void
   readonly #beforeLookup: () => void
   #lookup: NodeJS.Immediate | undefined
-  /** When the pending lookup of the deadline was scheduled. That was in this iteration of the event loop. */
+  /**
+   * When the pending lookup of the deadline was scheduled. That was in this iteration of the event
+   * loop.
+   */
   #lookupSince = 0
   #at: Millis | undefined
   #handle: NodeJS.Timeout | undefined
   /** When the running timer fires. */
   #firesAt = 0
 
-  /** @param beforeLookup is called at the end of each iteration of the event loop in which `check` was called */
+  /**
+   * @param beforeLookup is called at the end of each iteration of the event loop in which `check`
+   *   was called
+   */
   constructor(timed: Timed, fire: () => void, beforeLookup = (): void => {}) {
     this.#beforeLookup = beforeLookup
     this.#timed = timed
@@ -99,7 +112,8 @@ const LATE_MS = 20
 /**
  * Detects that the process was paused: it was stopped or swapped out, or its machine was paused.
  *
- * When the process resumes, the first event may be a message and not the timer. So `check` is called before each input as well.
+ * When the process resumes, the first event may be a message and not the timer. So `check` is
+ * called before each input as well.
  */
 export class PauseDetector {
   readonly #resumed: () => void
@@ -123,7 +137,10 @@ export class PauseDetector {
   }
 }
 
-/** Half of PAUSE_MS, so that a late heartbeat does not count as a pause. More frequent ones would only wake an idle node. */
+/**
+ * Half of PAUSE_MS, so that a late heartbeat does not count as a pause. More frequent ones would
+ * only wake an idle node.
+ */
 const HEARTBEAT_MS = 500
 
 /** Other nodes give up on a silent one after a second (`replicaTimeoutMs`). */
@@ -133,7 +150,8 @@ const PAUSE_MS = 1_000
 const LONGEST_WAIT_MS = 2 ** 31 - 1
 
 /**
- * Calls back shortly after the wall clock was set or the machine has slept, because timers of objects may be due.
+ * Calls back shortly after the wall clock was set or the machine has slept, because timers of
+ * objects may be due.
  *
  * @returns a function that stops watching
  */
@@ -150,5 +168,8 @@ export function watchWallClock(moved: () => void): () => void {
 /** Milliseconds between two checks of the wall clock. */
 const CHECK_MS = 2_000
 
-/** A larger jump means that the clock was set. Time synchronisation moves it by less between two checks. */
+/**
+ * A larger jump means that the clock was set. Time synchronisation moves it by less between two
+ * checks.
+ */
 const JUMP_MS = 100

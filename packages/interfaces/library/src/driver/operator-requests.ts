@@ -1,5 +1,6 @@
-// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The cores have no promises. So each
-// request is fed to them with a number, and the effect that later answers it resolves its promise here.
+// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and
+// exports. The cores have no promises. So each request is fed to them with a number, and the effect
+// that later answers it resolves its promise here.
 
 import type {
   AnswerTo,
@@ -21,8 +22,8 @@ type Answer = Extract<Effect, { type: `operator.${string}` | 'membership.departe
 type AnswerOf<Type> = Extract<Answer, { type: Type }>
 
 /**
- * For one key: its homes, how many of them missed versions, and how many could not be repaired. For all keys: the exchanges that are now
- * due.
+ * For one key: its homes, how many of them missed versions, and how many could not be repaired. For
+ * all keys: the exchanges that are now due.
  */
 export type RepairReport = Extract<Effect, { type: 'operator.repaired' }>['report']
 
@@ -39,7 +40,10 @@ export class OperatorRequests {
   /** Resolves when this node has left the ring and holds no copies any more. */
   readonly gone = this.#gone.promise
 
-  /** @param feed gives the cores an input @param order absent if the node has the core of ordered objects from its start */
+  /**
+   * @param feed gives the cores an input
+   * @param order absent if the node has the core of ordered objects from its start
+   */
   constructor(feed: (input: Input) => void, order?: () => OrderOnDemand) {
     this.#order = order
     this.#feed = feed
@@ -60,7 +64,10 @@ export class OperatorRequests {
     return this.#left.promise
   }
 
-  /** Waits until no Raft group needs the node for its majority. Resolves to the number that still do when the time runs out. */
+  /**
+   * Waits until no Raft group needs the node for its majority. Resolves to the number that still do
+   * when the time runs out.
+   */
   async excuse(): Promise<number> {
     return (await this.#send<'operator.excused'>({ type: 'order.stop' })).left
   }
@@ -80,12 +87,16 @@ export class OperatorRequests {
     return (await this.#send<'operator.collected'>({ type: 'operator.collect', wanted })).page
   }
 
-  /** The state of the groups of ordered objects; for `order.recover`, their state before the recovery. */
+  /**
+   * The state of the groups of ordered objects; for `order.recover`, their state before the
+   * recovery.
+   */
   async survey(
     type: 'order.survey' | 'order.recover',
     only?: readonly number[]
   ): Promise<readonly GroupView[]> {
-    // Wait for a background survey to end. The core would otherwise merge this survey into it, and return answers older than the operator's question.
+    // Wait for a background survey to end. The core would otherwise merge this survey into it, and
+    // return answers older than the operator's question.
     await this.#backgroundSurvey
     return (await this.#send<'operator.surveyed'>({ type, ...(only && { only }) })).groups
   }
@@ -103,7 +114,10 @@ export class OperatorRequests {
     return answer as AnswerTo<Asked> | Failure
   }
 
-  /** Gives the cores a request with a new number. Resolves to the effect that answers it, which has the type `Type`. */
+  /**
+   * Gives the cores a request with a new number. Resolves to the effect that answers it, which has
+   * the type `Type`.
+   */
   #send<Type extends Answer['type']>(request: WithoutId<Input>): Promise<AnswerOf<Type>> {
     if (this.#isStopped) return Promise.reject(stopping())
     const order = ORDERED.has(request.type) ? this.#order?.() : undefined

@@ -1,4 +1,5 @@
-// A visiting node starts without the core of ordered objects, because most never use one. This loads it for the first request or message that needs it.
+// A visiting node starts without the core of ordered objects, because most never use one. This
+// loads it for the first request or message that needs it.
 import type { Node } from '@halley/cores'
 import type { Failure } from '@halley/model'
 
@@ -20,7 +21,10 @@ export class OrderOnDemand {
     return !this.#node.hasOrder
   }
 
-  /** Runs `use` once the node has the core, before all later work, so requests keep their order. If the core cannot be loaded, `fail` runs instead. */
+  /**
+   * Runs `use` once the node has the core, before all later work, so requests keep their order. If
+   * the core cannot be loaded, `fail` runs instead.
+   */
   after<T>(use: () => T | Promise<T>, fail: (failure: Failure) => T): Promise<T> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = (failure) => {

@@ -1,5 +1,6 @@
-// Executes two effects with which ordered objects deliver their sends (packages/ordered/order/src/outbox/transport.ts): posting a webhook, and
-// finding the class of a message's receiver. Each function returns the result as an input for the cores.
+// Executes two effects with which ordered objects deliver their sends
+// (packages/ordered/order/src/outbox/transport.ts): posting a webhook, and finding the class of a
+// message's receiver. Each function returns the result as an input for the cores.
 
 import type { NodeClasses } from '@halley/classes'
 import type { Effect, Input } from '@halley/cores'

@@ -1,5 +1,7 @@
-// Keeps a chain of disk reads from blocking the event loop. The driver answers a read at once, and a core may ask for the next one from its answer, as a sweep
-// of a million keys does. So once the cores have run for one slice without a break, further reads wait for a later iteration of the event loop.
+// Keeps a chain of disk reads from blocking the event loop. The driver answers a read at once, and
+// a core may ask for the next one from its answer, as a sweep of a million keys does. So once the
+// cores have run for one slice without a break, further reads wait for a later iteration of the
+// event loop.
 import { steadyNow } from './clock.ts'
 
 const SLICE_MS = 5

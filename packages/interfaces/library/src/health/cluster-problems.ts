@@ -1,4 +1,5 @@
-// The problems of the cluster as a whole: missing nodes, and what a count of copies and a poll of the Raft groups have found.
+// The problems of the cluster as a whole: missing nodes, and what a count of copies and a poll of
+// the Raft groups have found.
 import { showDuration, someOf } from '@halley/model'
 import type { CopiesView } from '../api/api.ts'
 import { copiesText, countText, refusalTexts } from './copies.ts'
@@ -15,7 +16,10 @@ import {
 import type { Finding } from './findings.ts'
 import type { Snapshot } from './snapshot.ts'
 
-/** @param logged the nodes that the log has reported as down. The overlay may have forgotten them since */
+/**
+ * @param logged the nodes that the log has reported as down. The overlay may have forgotten them
+ *   since
+ */
 export function nodeFindings(snapshot: Snapshot, logged: ReadonlySet<string>): Finding[] {
   const missed = new Set(logged)
   for (const { id, up } of snapshot.peers) if (up) missed.delete(id)
@@ -72,8 +76,8 @@ export function copyFindings(snapshot: Snapshot, copies: CopiesView): Finding[] 
 }
 
 /**
- * What threatens the quorums although enough nodes are up. Failed requests do not count, because any client can ask for a quorum that the
- * cluster cannot meet.
+ * What threatens the quorums although enough nodes are up. Failed requests do not count, because
+ * any client can ask for a quorum that the cluster cannot meet.
  *
  * @param refusing the nodes that refuse writes, this one included
  */

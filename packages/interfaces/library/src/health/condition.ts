@@ -1,12 +1,14 @@
-// Debounces log messages. A condition is something that lasts, such as a node that is down or a disk that refuses writes. It is reported
-// when it begins and when it is over, and never in between.
+// Debounces log messages. A condition is something that lasts, such as a node that is down or a
+// disk that refuses writes. It is reported when it begins and when it is over, and never in
+// between.
 //
 //   clear ──holds for `afterMs`──► reported: it begins ──over for a while──► reported: it is over
 //                                     ▲                       │
 //                                     └────── holds again ────┘   nothing is reported
 //
-// A flapping condition would still fill the log. So each time it returns, it has to stay away for longer before its end is reported: 5 s,
-// 10 s, 20 s and so on, up to an hour. That makes fewer than 50 lines on the first day, and at most 48 on each further one.
+// A flapping condition would still fill the log. So each time it returns, it has to stay away for
+// longer before its end is reported: 5 s, 10 s, 20 s and so on, up to an hour. That makes fewer
+// than 50 lines on the first day, and at most 48 on each further one.
 import type { Millis } from '@halley/model'
 
 const FIRST_WAIT_MS = 5_000

@@ -1,8 +1,11 @@
-// Reports under-replication: the missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes
-// with the other replicas (dht/replication/src/repair/count-copies.ts).
+// Reports under-replication: the missing copies of objects, as numbers and as a sentence. The
+// numbers come from a count that the node makes with the other replicas
+// (dht/replication/src/repair/count-copies.ts).
 //
-// A count compares cells, equal parts of the key space. `differing` is set for a cell whose keys were listed one by one. `unknown` is the share of the
-// keys that could not be compared, from 0 to 1. `lacking` names the live homes that lack copies, and `lacksHomes` says that some copies have no live home.
+// A count compares cells, equal parts of the key space. `differing` is set for a cell whose keys
+// were listed one by one. `unknown` is the share of the keys that could not be compared, from 0
+// to 1. `lacking` names the live homes that lack copies, and `lacksHomes` says that some copies
+// have no live home.
 
 import type { CopyCount } from '@halley/cores'
 import { defined, MAX_NAMED, type Millis, showDuration } from '@halley/model'
@@ -11,7 +14,10 @@ import type { OperatorRequests } from '../driver/operator-requests.ts'
 import { type HealthClock, MACHINE_CLOCK } from './health-clock.ts'
 import type { Refusals } from './refusals.ts'
 
-/** Missing copies are counted again after this long, so that writes in flight are not reported. A lazy copy waits half a second. */
+/**
+ * Missing copies are counted again after this long, so that writes in flight are not reported. A
+ * lazy copy waits half a second.
+ */
 const RECOUNT_MS = 750
 
 /** The repair rate is measured over this time. */
@@ -55,7 +61,8 @@ export class Copies {
     let count = await this.#requests.count()
     this.tookMs = this.#clock.steady() - since
     if (count.short.length > 0) count = await this.#recount(count)
-    // A busy object is judged by comparing two listings of its copies. The recount has made only the first, so one more is needed.
+    // A busy object is judged by comparing two listings of its copies. The recount has made only
+    // the first, so one more is needed.
     if (count.cells.values().some(({ differing }) => differing !== undefined))
       count = await this.#recount(count)
     const { objects, short, unknown, lacking, lacksHomes } = count
@@ -104,7 +111,10 @@ export function isFullyReplicated({ short, unknown, refusing }: Shortage): boole
   return short.length === 0 && unknown === 0 && refusing === undefined
 }
 
-/** The intervals between counts: usually, while copies are missing, after a node has come or gone, and on an idle node. */
+/**
+ * The intervals between counts: usually, while copies are missing, after a node has come or gone,
+ * and on an idle node.
+ */
 const COUNT_MS = 30_000
 const COUNT_WHILE_MISSING_MS = 10_000
 const COUNT_SOON_MS = 2_000
@@ -116,15 +126,19 @@ const COUNT_SPACING_MS = 10_000
 /** After a count, the cluster rests for this multiple of its duration, up to COUNT_SPACING_MS. */
 const REST_FACTOR = 50
 
-/** The time in which each of these nodes has its turn. It grows only up to twenty nodes, so that the metrics of a large network stay useful. */
+/**
+ * The time in which each of these nodes has its turn. It grows only up to twenty nodes, so that the
+ * metrics of a large network stay useful.
+ */
 function turnOf(nodes: number, spacingMs: Millis): Millis {
   return Math.min(nodes, 20) * spacingMs
 }
 
 /**
- * Schedules the automatic counts: every 30 seconds, more often while copies are missing, and soon after a node has come or gone. If the
- * last count found all copies and this node has written none since, the result is kept for two minutes, because counting is a large part of
- * an idle node's work.
+ * Schedules the automatic counts: every 30 seconds, more often while copies are missing, and soon
+ * after a node has come or gone. If the last count found all copies and this node has written none
+ * since, the result is kept for two minutes, because counting is a large part of an idle node's
+ * work.
  */
 export class CountTimes {
   /** Infinite during a count, unless a node comes or goes meanwhile. */
@@ -145,8 +159,9 @@ export class CountTimes {
   }
 
   /**
-   * Nodes that come and go may change the number of copies. All nodes see that at once, and each count asks all of them. So if there are many, and
-   * they have work to do, they spread their counts.
+   * Nodes that come and go may change the number of copies. All nodes see that at once, and each
+   * count asks all of them. So if there are many, and they have work to do, they spread their
+   * counts.
    */
   changed(now: Millis, isWorking = false): void {
     const spreadMs =
@@ -156,7 +171,10 @@ export class CountTimes {
     this.#holdsUntil = 0
   }
 
-  /** A join removes no copy. So among many nodes it starts no early count, or each join would make every node ask all others. */
+  /**
+   * A join removes no copy. So among many nodes it starts no early count, or each join would make
+   * every node ask all others.
+   */
   joined(now: Millis): void {
     if (this.#peers <= FEW_PEERS) this.changed(now)
     this.#holdsUntil = 0
@@ -164,7 +182,8 @@ export class CountTimes {
 
   /**
    * @param writes how many copies this node has written so far
-   * @param peers how many other nodes are known. A node that has just joined many waits a whole interval for its first count
+   * @param peers how many other nodes are known. A node that has just joined many waits a whole
+   *   interval for its first count
    */
   isDue(now: Millis, writes: number, peers = 0): boolean {
     if (!this.#hasBegun && this.#peers <= FEW_PEERS && peers > FEW_PEERS) {
@@ -174,9 +193,13 @@ export class CountTimes {
     return now >= this.#nextAt && (writes !== this.#writes || now >= this.#holdsUntil)
   }
 
-  /** Whether a node that serves requests has to wait, so that counting takes only a small part of its time. */
+  /**
+   * Whether a node that serves requests has to wait, so that counting takes only a small part of
+   * its time.
+   */
   isResting(now: Millis): boolean {
-    // Among few nodes one more count costs little, and the metrics would otherwise show no shortage although a node is gone.
+    // Among few nodes one more count costs little, and the metrics would otherwise show no shortage
+    // although a node is gone.
     if (this.#isOutdated && this.#peers <= FEW_PEERS) return false
     return now < this.#restsUntil
   }
@@ -200,13 +223,16 @@ export class CountTimes {
   }
 }
 
-/** With more peers than FEW_PEERS, the intervals grow in proportion, up to the factor MAX_STRETCH. */
+/**
+ * With more peers than FEW_PEERS, the intervals grow in proportion, up to the factor MAX_STRETCH.
+ */
 export const FEW_PEERS = 5
 const MAX_STRETCH = 4
 
 /**
- * The factor for the intervals between counts. A count asks every node, so the work of a network grows with the square of its size. The factor is
- * randomised, because nodes that were started together would otherwise count together, and delay the requests of that moment by a second.
+ * The factor for the intervals between counts. A count asks every node, so the work of a network
+ * grows with the square of its size. The factor is randomised, because nodes that were started
+ * together would otherwise count together, and delay the requests of that moment by a second.
  */
 function stretchFor(peers: number, jitter: () => number): number {
   return peers <= FEW_PEERS ? 1 : Math.min(MAX_STRETCH, peers / FEW_PEERS) * (0.5 + jitter())

@@ -1,4 +1,5 @@
-// All counters of a node, for metrics and status: those of its state machines (the cores), and those of the driver, which does the I/O.
+// All counters of a node, for metrics and status: those of its state machines (the cores), and
+// those of the driver, which does the I/O.
 import { NODE_COUNTS } from '@halley/cores'
 import { DRIVER_COUNTS } from '@halley/local-client'
 

@@ -1,5 +1,6 @@
-// Reads a snapshot of the node as an operator would: whether requests fail, why the node is alone, and what to do. The log, `halley health` and
-// the console all take their words from here, so that they agree.
+// Reads a snapshot of the node as an operator would: whether requests fail, why the node is alone,
+// and what to do. The log, `halley health` and the console all take their words from here, so that
+// they agree.
 import { MAX_NAMED, someOf } from '@halley/model'
 import { isFullyReplicated } from './copies.ts'
 import { MAX_PEERS } from './groups-monitor.ts'
@@ -51,7 +52,8 @@ export function whyRequestsFail(snapshot: Snapshot, refusing: number): string | 
   const shortage = quorumShortage(snapshot)
   if (shortage !== undefined) return shortage
   if (countUp(snapshot) - refusing < w) return `too few nodes have room for writes, which need ${w}`
-  // Only homes can confirm that a key is absent, and only they count in a strict quorum. In a large network, nodes that are down rarely share a key.
+  // Only homes can confirm that a key is absent, and only they count in a strict quorum. In a large
+  // network, nodes that are down rarely share a key.
   const down = downOf(snapshot)
   const tolerated = n - (snapshot.isStrict ? Math.max(r, w) : r)
   if (down.length <= tolerated || snapshot.peers.length > MAX_PEERS) return undefined
@@ -82,7 +84,10 @@ function areReplaced(snapshot: Snapshot): boolean {
   return countUp(snapshot) >= quorum.n && whyRequestsFail(snapshot, 0) === undefined
 }
 
-/** What to do if disks hang or are slow, and no other node is down. A node with a slow disk seems down whenever a write to it times out. */
+/**
+ * What to do if disks hang or are slow, and no other node is down. A node with a slow disk seems
+ * down whenever a write to it times out.
+ */
 export function adviceOnDisks(snapshot: Snapshot): string | undefined {
   const slow = snapshot.symptoms?.['slow-disk'] ?? []
   if (downOf(snapshot).some((node) => !slow.includes(node))) return undefined
@@ -116,7 +121,9 @@ export interface Isolation {
   readonly refusal: string | undefined
   /** What the last dial of each bootstrap address came to. */
   readonly bootstrap: ReadonlyMap<string, string>
-  /** The nodes in the address book. After a restart they are not among the peers until they answer. */
+  /**
+   * The nodes in the address book. After a restart they are not among the peers until they answer.
+   */
   readonly remembered?: readonly string[]
 }
 

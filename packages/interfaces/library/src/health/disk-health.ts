@@ -1,11 +1,12 @@
-// Detects when the disk refuses writes, and when it accepts them again. Every write of the node passes through here.
+// Detects when the disk refuses writes, and when it accepts them again. Every write of the node
+// passes through here.
 //
 //   accepts writes ──a write is refused──► refuses ──PROBE_MS──► a large probe is written ──► accepts writes again
 //                                             ▲                           └── refused ──┐
 //                                             └─────────────────────────────────────────┘
 //
-// Only a successful probe ends a refusal. A small write may find room on a full disk, and if other nodes coordinate meanwhile, there may be
-// no other writes at all.
+// Only a successful probe ends a refusal. A small write may find room on a full disk, and if other
+// nodes coordinate meanwhile, there may be no other writes at all.
 import { existsSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -31,7 +32,10 @@ const PROBE_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
 
-/** Reports a full disk when only the reserve is left. Ordered objects stop growing then, although the storage has refused nothing yet. */
+/**
+ * Reports a full disk when only the reserve is left. Ordered objects stop growing then, although
+ * the storage has refused nothing yet.
+ */
 function fullness(storage: Storage): DiskRefusal | undefined {
   const room = storage.room?.()
   if (room === undefined || room.freeBytes >= room.reserveBytes) return undefined
@@ -98,7 +102,10 @@ export class DiskHealth {
     return { ...storage, write, close }
   }
 
-  /** Probes the disk if it refuses writes, or if the database has failed to grow (`room`). To be called every second or so. */
+  /**
+   * Probes the disk if it refuses writes, or if the database has failed to grow (`room`). To be
+   * called every second or so.
+   */
   async tryAgain(now: Millis): Promise<void> {
     if (this.#storage === undefined || now < this.#probeAt) return
     if (this.refusal === undefined && this.#storage.room?.() === undefined) return

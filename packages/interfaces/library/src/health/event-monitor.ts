@@ -1,6 +1,7 @@
-// Writes the node's event log: which nodes are down or back, whether the disk accepts writes, whether requests reach their quorums, which
-// nodes join and leave, and when copies are repaired. It takes snapshots of the node, and logs what has changed. A
-// lasting condition is logged when it begins and when it is over, and in between only if it spreads to another node (condition.ts).
+// Writes the node's event log: which nodes are down or back, whether the disk accepts writes,
+// whether requests reach their quorums, which nodes join and leave, and when copies are repaired.
+// It takes snapshots of the node, and logs what has changed. A lasting condition is logged when it
+// begins and when it is over, and in between only if it spreads to another node (condition.ts).
 
 import { defined, type Millis, showDuration } from '@halley/model'
 import { DebouncedCondition } from './condition.ts'
@@ -42,7 +43,10 @@ export type UntimedEvent = Omit<LogEvent, 'at'>
 /** A condition is over when it has not held for this long. */
 const CLEAR_MS = 5_000
 
-/** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
+/**
+ * Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a
+ * repair.
+ */
 const REPAIR_THRESHOLD = 10
 
 /** The maximum number of peers that are remembered. */
@@ -86,7 +90,10 @@ const REPAIR: LoggedFinding = {
 }
 
 interface Tracking extends Omit<LastingProblem, 'find' | 'isInDoubt'> {
-  /** The condition is a counter that grows. It does not grow at each check, so its warning stays for CLEAR_MS. */
+  /**
+   * The condition is a counter that grows. It does not grow at each check, so its warning stays for
+   * CLEAR_MS.
+   */
   readonly isCounted?: boolean
 }
 
@@ -95,22 +102,33 @@ export class EventMonitor {
   readonly #peers = new Map<string, DebouncedCondition>()
   /** The peers that were reported as down, and are still missed. */
   readonly #down = new Set<string>()
-  /** The peers of the last check, if none of them was down or had yet to be reported as back. Checking them again would find nothing. */
+  /**
+   * The peers of the last check, if none of them was down or had yet to be reported as back.
+   * Checking them again would find nothing.
+   */
   #settledPeers: Snapshot['peers'] | undefined
   readonly #conditions = new Map<string, DebouncedCondition>()
   /** The warnings that hold now, by the names of their conditions. */
   readonly #warnings = new Map<string, Finding>()
-  /** The counters at the last check, and their values when each condition began. Undefined before the first check. */
+  /**
+   * The counters at the last check, and their values when each condition began. Undefined before
+   * the first check.
+   */
   #counters: Snapshot['counters'] | undefined
   readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
-  /** For each condition that is logged per node, the nodes that the log has named since it began. */
+  /**
+   * For each condition that is logged per node, the nodes that the log has named since it began.
+   */
   readonly #named = new Map<string, readonly string[]>()
 
   constructor(log: (event: UntimedEvent) => void) {
     this.#log = log
   }
 
-  /** A sentence for each condition that holds. Only the log waits before it reports the end of one that comes and goes. */
+  /**
+   * A sentence for each condition that holds. Only the log waits before it reports the end of one
+   * that comes and goes.
+   */
   get warnings(): ReadonlyMap<string, string> {
     const down = [...this.#down]
     return new Map([
@@ -130,7 +148,10 @@ export class EventMonitor {
     )
   }
 
-  /** Whether a node is down, or a condition has yet to end. A later check may then have something to log, even if nothing changes. */
+  /**
+   * Whether a node is down, or a condition has yet to end. A later check may then have something to
+   * log, even if nothing changes.
+   */
   get isAlert(): boolean {
     return (
       this.#settledPeers === undefined || this.#conditions.values().some(({ isOpen }) => isOpen)
@@ -281,7 +302,10 @@ export class EventMonitor {
     return growth
   }
 
-  /** Logs when a condition begins, which is when it has held for `afterMs`, and when it is over. Meanwhile its message is among the warnings. */
+  /**
+   * Logs when a condition begins, which is when it has held for `afterMs`, and when it is over.
+   * Meanwhile its message is among the warnings.
+   */
   #track(name: string, found: LoggedFinding | undefined, now: Millis, tracking: Tracking): void {
     const { afterMs = 0, ends, isCounted, isPerNode } = tracking
     const holds = found !== undefined

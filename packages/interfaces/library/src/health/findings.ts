@@ -1,6 +1,8 @@
-// A node's problems are one list of findings. The status, the health and the readiness are all derived from that list here, so they agree.
+// A node's problems are one list of findings. The status, the health and the readiness are all
+// derived from that list here, so they agree.
 //
-//   lasting-problems.ts   those that a snapshot shows, and that the log reports too. A new kind usually belongs there
+//   lasting-problems.ts   those that a snapshot shows, and that the log reports too. A new kind
+//                         usually belongs there
 //   cluster-problems.ts   missing nodes, copies and members of groups
 //   part-problems.ts      those that the network, the disk and other parts keep track of themselves
 import type { HealthProblem } from '@halley/model/problems'
@@ -8,7 +10,10 @@ import type { HealthProblem } from '@halley/model/problems'
 /** The fields that list sentences. `unready` becomes the `reasons` of the readiness. */
 type Field = 'warning' | 'failing' | 'beforeStop' | 'unready'
 
-/** A problem, with its sentence for each field in which it appears. Programs match these sentences, so their wording is fixed. */
+/**
+ * A problem, with its sentence for each field in which it appears. Programs match these sentences,
+ * so their wording is fixed.
+ */
 export interface Finding extends Readonly<Partial<Record<Field, string | undefined>>> {
   readonly kind: string
   /** Default: `warn`. */
@@ -21,7 +26,10 @@ export interface Finding extends Readonly<Partial<Record<Field, string | undefin
   readonly isShortage?: boolean
   /** Objects may lack copies, or groups lack members. */
   readonly isDegraded?: boolean
-  /** The kinds that already say the same. While one of them is found, this finding keeps its sentences, but is not listed as a problem. */
+  /**
+   * The kinds that already say the same. While one of them is found, this finding keeps its
+   * sentences, but is not listed as a problem.
+   */
   readonly repeats?: readonly string[]
 }
 

@@ -1,10 +1,12 @@
-// Decides when a node polls the status of all Raft groups, and keeps the result for metrics and warnings. That includes the groups of which
-// this node is no member.
+// Decides when a node polls the status of all Raft groups, and keeps the result for metrics and
+// warnings. That includes the groups of which this node is no member.
 //
-// A status poll unquiesces idle groups, so a scrape of the metrics never starts one, and a healthy cluster is not polled. A group loses its
-// majority only when nodes go. So the node polls when a peer has come or gone, and repeats that while some group does not serve.
+// A status poll unquiesces idle groups, so a scrape of the metrics never starts one, and a healthy
+// cluster is not polled. A group loses its majority only when nodes go. So the node polls when a
+// peer has come or gone, and repeats that while some group does not serve.
 //
-// A poll asks up to twenty nodes, and all nodes see the same peer go. So among many nodes, a change starts a poll only if it can have cost a majority.
+// A poll asks up to twenty nodes, and all nodes see the same peer go. So among many nodes, a change
+// starts a poll only if it can have cost a majority.
 
 import { failuresSurvived, type GroupView } from '@halley/cores'
 import type { Millis } from '@halley/model'
@@ -18,13 +20,22 @@ const INTERVAL_MS = 4_000
 /** A poll of many groups is costly, so the time is longer then. */
 const INTERVAL_MS_PER_GROUP = 15
 
-/** A leader takes this long to notice that its majority is gone. So a poll that began sooner after a change of the peers is repeated. */
+/**
+ * A leader takes this long to notice that its majority is gone. So a poll that began sooner after a
+ * change of the peers is repeated.
+ */
 const NOTICE_MS = 3_000
 
-/** A node that knows of no groups asks this often whether there are any, and less often among many peers. Otherwise it would not notice their loss. */
+/**
+ * A node that knows of no groups asks this often whether there are any, and less often among many
+ * peers. Otherwise it would not notice their loss.
+ */
 const DISCOVERY_MS = 60_000
 
-/** In a larger network nodes come and go all the time. A node there polls only when its own groups are in trouble. */
+/**
+ * In a larger network nodes come and go all the time. A node there polls only when its own groups
+ * are in trouble.
+ */
 export const MAX_PEERS = 64
 
 export class GroupsMonitor {
@@ -38,7 +49,9 @@ export class GroupsMonitor {
   #firstCheckAt: Millis | undefined
   readonly #jitter: number
 
-  /** @param jitter from 0 to 1. It keeps many nodes that were started together from polling together */
+  /**
+   * @param jitter from 0 to 1. It keeps many nodes that were started together from polling together
+   */
   constructor(jitter = 0) {
     this.#jitter = jitter
   }
@@ -70,7 +83,8 @@ export class GroupsMonitor {
       const missing = gone.union(
         new Set(peers.filter(({ up }) => up === false).map(({ id }) => id))
       )
-      // Peers that know of groups say so when they connect, so a node without groups has nothing to find out.
+      // Peers that know of groups say so when they connect, so a node without groups has nothing to
+      // find out.
       const mayHaveCostMajority =
         hasGroups && gone.size > 0 && missing.size > failuresSurvived(quorum?.n ?? 1)
       if (peers.length <= FEW_PEERS ? hasChanged : mayHaveCostMajority) this.#changedAt = now

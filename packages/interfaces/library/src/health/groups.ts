@@ -1,4 +1,5 @@
-// Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
+// Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and
+// would keep it if one more node stopped.
 
 import type { GroupMember, GroupView } from '@halley/cores'
 import { defined, someOf } from '@halley/model'
@@ -13,7 +14,10 @@ export interface GroupsVerdict {
   readonly failing?: string
   /** The reason why no further node may be stopped, or undefined. */
   readonly beforeStop: string | undefined
-  /** The worst state of any group. `nodes` are the members that are down or behind, which the message leaves out. */
+  /**
+   * The worst state of any group. `nodes` are the members that are down or behind, which the
+   * message leaves out.
+   */
   readonly worst?: Required<Pick<Finding, 'kind' | 'message' | 'nodes'>>
 }
 
@@ -41,7 +45,8 @@ export function judgeGroups(
   )
   const nodes = [...absent]
   const lost = groups.filter(({ state }) => state === 'lost')
-  // Only a leader knows which members have caught up. Followers still name it for a moment after it has gone.
+  // Only a leader knows which members have caught up. Followers still name it for a moment after it
+  // has gone.
   const waiting = groups.filter(
     (group) =>
       group.state === 'electing' ||
@@ -49,7 +54,8 @@ export function judgeGroups(
       everybody(group).some((one) => one.node === group.leader && !isHealthy(one))
   )
   const incomplete = groups.filter(({ members }) => members.length < n || !members.every(isHealthy))
-  // While its membership changes, a group needs a majority of its former members (`outgoing`) as well.
+  // While its membership changes, a group needs a majority of its former members (`outgoing`) as
+  // well.
   const withoutSpare = groups.filter(
     ({ members, outgoing = members }) => Math.min(spareMembers(members), spareMembers(outgoing)) < 1
   )

@@ -1,11 +1,14 @@
-// Health checks of a running node. They run for the log (event-monitor.ts) while anything happens, and whenever a load balancer or an operator
-// asks. Each check takes a `Snapshot` of the node, and passes it to parts that keep the state between checks:
+// Health checks of a running node. They run for the log (event-monitor.ts) while anything happens,
+// and whenever a load balancer or an operator asks. Each check takes a `Snapshot` of the node, and
+// passes it to parts that keep the state between checks:
 //
-//   #monitor   logs what has changed since the last snapshot, and keeps a warning for each lasting condition
+//   #monitor   logs what has changed since the last snapshot, and keeps a warning for each lasting
+//              condition
 //   #groups    decides when to poll the status of all Raft groups, and keeps the result
 //
-// `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether this node's disk, or other nodes, refuse writes.
-// Every report is derived from a list of findings (findings.ts).
+// `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether
+// this node's disk, or other nodes, refuse writes. Every report is derived from a list of findings
+// (findings.ts).
 import type { LoadMeter } from '@halley/clock'
 import type { GroupView, Node } from '@halley/cores'
 import { type Counters, HalleyError } from '@halley/local-client'
@@ -50,21 +53,30 @@ import type { SeenPeer, Snapshot } from './snapshot.ts'
 import { stuckNotices } from './stuck-objects.ts'
 
 const CHECK_MS = 2_000
-/** The checks stop when nothing has happened for this long. Then one runs at this interval, because counts of copies fall due without an event. */
+/**
+ * The checks stop when nothing has happened for this long. Then one runs at this interval, because
+ * counts of copies fall due without an event.
+ */
 const REST_MS = 20_000
 
-/** While a node serves requests that wait BUSY_MS for its CPU, it postpones the checks that ask other nodes, by at most POSTPONED_MS. */
+/**
+ * While a node serves requests that wait BUSY_MS for its CPU, it postpones the checks that ask
+ * other nodes, by at most POSTPONED_MS.
+ */
 const BUSY_MS = 20
 const POSTPONED_MS = 30_000
 
 /**
- * A load balancer that has asked in the last minute will ask again, and needs several failed checks before it takes the node out of
- * rotation.
+ * A load balancer that has asked in the last minute will ask again, and needs several failed checks
+ * before it takes the node out of rotation.
  */
 const PROBED_WITHIN_MS = 60_000
 const DRAIN_MS = 10_000
 
-/** What the checks and the status read of the network. A node of the test network has no more of one. */
+/**
+ * What the checks and the status read of the network. A node of the test network has no more of
+ * one.
+ */
 export type ObservedNetwork = Omit<Network, 'send' | 'closest' | 'learn' | 'neighbours' | 'stop'>
 
 export type ObservedDisk = Pick<
@@ -90,7 +102,10 @@ interface MonitoredNode {
   /** Whether its disk has records that no home has confirmed. */
   readonly hasSetAside?: () => boolean
   readonly addressBook: Pick<AddressBook, 'nodes'>
-  /** Takes a function to call whenever the node does more than its upkeep. If absent, the checks never rest. */
+  /**
+   * Takes a function to call whenever the node does more than its upkeep. If absent, the checks
+   * never rest.
+   */
   readonly watch?: (onActivity: () => void) => void
   readonly requests: Pick<OperatorRequests, 'survey' | 'surveyInBackground'>
 }
@@ -111,7 +126,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   #monitored: MonitoredNode | undefined
   readonly #countSchedule: CountTimes
   readonly #groups: GroupsMonitor
-  /** Cache of the peers that store, valid while the network's revision is the same. With many peers, listing them was a quarter of an idle node's work. */
+  /**
+   * Cache of the peers that store, valid while the network's revision is the same. With many peers,
+   * listing them was a quarter of an idle node's work.
+   */
   #homes:
     | {
         readonly revision: number | undefined
@@ -119,7 +137,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
         readonly connected: ReadonlySet<string>
       }
     | undefined
-  /** The peers of the last snapshot. The same array is used while they are unchanged, which lets the monitors skip them. */
+  /**
+   * The peers of the last snapshot. The same array is used while they are unchanged, which lets the
+   * monitors skip them.
+   */
   #seen: { readonly of: unknown; readonly peers: readonly SeenPeer[] } | undefined
   #checks: { readonly everyMs: Millis; readonly stop: () => void } | undefined
   /** Checks since the last activity. */
@@ -177,7 +198,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       return { warnings: sentencesOf(this.#partFindings(), 'warning'), problems: [] }
     const snapshot = this.#snapshotOf(monitored)
     const findings = this.#findings(monitored, snapshot, new Set(this.#monitor.warnings.keys()))
-    // The last count may be older than a node's failure, so it cannot show that the node was replaced.
+    // The last count may be older than a node's failure, so it cannot show that the node was
+    // replaced.
     const copies = snapshot.copies?.short.length === 0 ? undefined : snapshot.copies
     return {
       warnings: sentencesOf(findings, 'warning'),
@@ -236,7 +258,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const refusing = copies.refusing?.map((one) => one.node) ?? []
     if (snapshot.disk !== undefined || logged.has('storageFull')) refusing.push(network.self)
     const isLeaderless = logged.has('groups') && this.#groups.unavailable > 0
-    // The count and the poll replace what the log knows of copies and groups. Refused keys are a warning at once.
+    // The count and the poll replace what the log knows of copies and groups. Refused keys are a
+    // warning at once.
     const warned = logged.difference(new Set(['copies', 'groups'])).add('homes')
     const findings = [
       ...copyFindings(snapshot, copies),
@@ -271,8 +294,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   // ── for load balancers ──
 
   /**
-   * Whether a load balancer should send requests to this node. The Raft groups count only with `ordered`. All nodes see a lost majority, so all
-   * would be taken out of rotation, and the always-writable objects would become unavailable too.
+   * Whether a load balancer should send requests to this node. The Raft groups count only with
+   * `ordered`. All nodes see a lost majority, so all would be taken out of rotation, and the
+   * always-writable objects would become unavailable too.
    */
   readiness(ordered: boolean): Readiness {
     this.#probedAt = this.clock.steady()
@@ -304,7 +328,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     )
   }
 
-  /** The findings that can make the node unready. None reads the disk, because anybody may send a probe. */
+  /**
+   * The findings that can make the node unready. None reads the disk, because anybody may send a
+   * probe.
+   */
   #probedFindings(
     { network }: MonitoredNode,
     snapshot: Snapshot,
@@ -366,7 +393,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups)
     )
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
-    // For a count, a visiting node would dial every home that its lookups have asked. It does so only to see whether a shortage has ended.
+    // For a count, a visiting node would dial every home that its lookups have asked. It does so
+    // only to see whether a shortage has ended.
     const isShort = snapshot.copies !== undefined && snapshot.copies.short.length > 0
     if (snapshot.isVisitor && !isShort && this.#homes?.all.some(({ idle }) => idle)) return
     if (monitored.node.isServing && this.#countSchedule.isResting(now)) return
@@ -403,7 +431,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       ({ id, status }) => status === 'joined' && id !== network.self
     )
     const listed = members ?? all
-    // The core suspects a peer whose disk hangs whenever a write times out, and trusts it at the next ping. The reports must not flap with that.
+    // The core suspects a peer whose disk hangs whenever a write times out, and trusts it at the
+    // next ping. The reports must not flap with that.
     const isDown = (id: string): boolean =>
       node.isDown(id) && !(connected.has(id) && node.stalls.of(id) === 'disk')
     const isCurrent = ({ id, up }: SeenPeer): boolean => isDown(id) === (up === false)

@@ -1,5 +1,6 @@
-// The problems that a snapshot of the node shows. One entry in LASTING_PROBLEMS puts a kind into the log, the status, `halley health` and the
-// console, and with `unready` into the probes. Each report looks at a fresh snapshot, so a problem ends with its cause.
+// The problems that a snapshot of the node shows. One entry in LASTING_PROBLEMS puts a kind into
+// the log, the status, `halley health` and the console, and with `unready` into the probes. Each
+// report looks at a fresh snapshot, so a problem ends with its cause.
 import { wallMs } from '@halley/clock'
 import { describeWait } from '@halley/cores'
 import { type Millis, showDuration } from '@halley/model'
@@ -21,7 +22,10 @@ export const DOWN_MS = 2_000
 /** Other nodes of a new network may take this long to start. */
 const STARTUP_MS = 10_000
 
-/** A node is overloaded for REFUSING_MS after it has refused a request for lack of CPU, and while work waits OVERLOAD_WAIT_MS for its CPU. */
+/**
+ * A node is overloaded for REFUSING_MS after it has refused a request for lack of CPU, and while
+ * work waits OVERLOAD_WAIT_MS for its CPU.
+ */
 const REFUSING_MS = 5_000
 const OVERLOAD_WAIT_MS = 1_000
 
@@ -35,7 +39,10 @@ export interface LoggedFinding extends Omit<Finding, 'warning'> {
 }
 
 export interface LastingProblem {
-  /** The log and the warnings report it once it has lasted this long. Its effects count at once. Default: 0. */
+  /**
+   * The log and the warnings report it once it has lasted this long. Its effects count at once.
+   * Default: 0.
+   */
   readonly afterMs?: Millis
   readonly find: (snapshot: Snapshot) => LoggedFinding | undefined
   /** Whether the snapshot cannot show that the problem is over, although `find` finds nothing. */

@@ -1,4 +1,5 @@
-// The problems that parts of the node keep track of themselves, such as the network. Each report asks the parts again, so nothing is kept here.
+// The problems that parts of the node keep track of themselves, such as the network. Each report
+// asks the parts again, so nothing is kept here.
 import { bareKey, MAX_NAMED, someOf } from '@halley/model'
 import type { Network } from '@halley/network'
 import { type QuorumView, whyAlone } from './diagnosis.ts'
@@ -87,7 +88,10 @@ export function mismatchFindings(network: Connections): Finding[] {
   return [...findings, { kind: 'node-misfit', message: unready, remedy, unready }]
 }
 
-/** Why this node has no peers, if it has none and should. @param remembered the nodes in the address book */
+/**
+ * Why this node has no peers, if it has none and should.
+ * @param remembered the nodes in the address book
+ */
 export function isolationFinding(
   network: Connections,
   view: QuorumView,

@@ -1,5 +1,6 @@
-// Logs the errors that peers can cause: their protocol violations, names that DNS does not resolve, and failures in the libp2p handlers of a program. A peer can cause
-// thousands a second, so the log gets one line of each kind in ten seconds, with the number of suppressed ones.
+// Logs the errors that peers can cause: their protocol violations, names that DNS does not resolve,
+// and failures in the libp2p handlers of a program. A peer can cause thousands a second, so the log
+// gets one line of each kind in ten seconds, with the number of suppressed ones.
 import type { NetworkEvents } from '@halley/network'
 import type { UntimedEvent } from './event-monitor.ts'
 

@@ -1,8 +1,9 @@
-// Tracks which other nodes refuse writes, so that `halley health` can name them. It works on the messages that arrive, outside the node's
-// state machines.
+// Tracks which other nodes refuse writes, so that `halley health` can name them. It works on the
+// messages that arrive, outside the node's state machines.
 //
-// A node whose disk refuses writes sends a notice whenever it is asked to compare copies, as happens in every count of copies (copies.ts).
-// The notice is a `failed` message with the id 0. No RPC has that id.
+// A node whose disk refuses writes sends a notice whenever it is asked to compare copies, as
+// happens in every count of copies (copies.ts). The notice is a `failed` message with the id 0. No
+// RPC has that id.
 import { type Failure, LruMap, type Message, type Millis, type NodeId } from '@halley/model'
 import type { RefusingNode } from '../api/api.ts'
 import type { DiskHealth } from './disk-health.ts'
@@ -10,7 +11,9 @@ import type { DiskHealth } from './disk-health.ts'
 const NOTICE_ID = 0
 const PEERS = 4_096
 
-/** A full disk may still take a small write. So a stored copy ends a refusal only after this time. */
+/**
+ * A full disk may still take a small write. So a stored copy ends a refusal only after this time.
+ */
 const MIN_REFUSAL_MS = 10_000
 
 /** By the code of the storage error, or of the failure. */
@@ -54,7 +57,8 @@ export class Refusals {
   }
 
   /**
-   * The nodes that refuse writes, at the end of a count. Earlier refusals of all others are forgotten.
+   * The nodes that refuse writes, at the end of a count. Earlier refusals of all others are
+   * forgotten.
    *
    * @param since when the count began
    * @param lacking the nodes that are up and lack copies

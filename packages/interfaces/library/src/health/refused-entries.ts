@@ -6,11 +6,17 @@ import type { UntimedEvent } from './event-monitor.ts'
 
 type Refusal = Extract<Effect, { readonly type: 'owned.refused' }>
 
-/** Anyone can create new ids and addresses, so the total of lines is limited as well: ten at once, and then one in ten seconds. */
+/**
+ * Anyone can create new ids and addresses, so the total of lines is limited as well: ten at once,
+ * and then one in ten seconds.
+ */
 const LINES = { size: 10, gain: 1, everyMs: 10_000 }
 const SOURCES = 4_096
 
-/** Logs each kind of refusal once for each node or client. The counters have the rest. @param now the monotonic clock */
+/**
+ * Logs each kind of refusal once for each node or client. The counters have the rest.
+ * @param now the monotonic clock
+ */
 export function refusalLog(
   log: (event: UntimedEvent) => void,
   now: () => number
@@ -20,7 +26,8 @@ export function refusalLog(
   return ({ key, from = 'this program', failure: { code, message } }) => {
     if (logged.get(`${from} ${code}`) || !lines.take(now())) return
     logged.set(`${from} ${code}`, true)
-    // An honest node can be behind, and an honest client can break a rule. But neither sends a forged signature, so only that is a warning.
+    // An honest node can be behind, and an honest client can break a rule. But neither sends a
+    // forged signature, so only that is a warning.
     const isLie = code === 'SIGNATURE_INVALID'
     log({
       level: isLie ? 'warn' : 'info',

@@ -1,12 +1,15 @@
-// Request tracing. If a client asks for a trace, each node that the request touches logs a line with its id.
+// Request tracing. If a client asks for a trace, each node that the request touches logs a line
+// with its id.
 //
 //   client ──► this node ──traced, request──► coordinator ──traced, write──► replica
 //                 │                              │                              │
 //          request 7f: put "k"            request 7f: put "k"            request 7f: write "k"
 //
-// The node's state machines turn inputs into effects, and are unaware of tracing. So this file infers it: an effect belongs to the request
-// whose input has caused it, and an answer to the request whose effect it answers. If requests wait for each other at a busy object, one
-// may get the lines of another. The message `traced` goes just before an RPC, has the same id, and names its request.
+// The node's state machines turn inputs into effects, and are unaware of tracing. So this file
+// infers it: an effect belongs to the request whose input has caused it, and an answer to the
+// request whose effect it answers. If requests wait for each other at a busy object, one may get
+// the lines of another. The message `traced` goes just before an RPC, has the same id, and names
+// its request.
 
 import type { Input } from '@halley/cores'
 import type { RequestName } from '@halley/local-client'
@@ -25,12 +28,16 @@ import {
 import { steadyNow } from '../driver/clock.ts'
 import type { UntimedEvent } from './event-monitor.ts'
 
-/** RPCs of traced requests that are remembered. An answer that is overtaken by this many other RPCs is not logged. */
+/**
+ * RPCs of traced requests that are remembered. An answer that is overtaken by this many other RPCs
+ * is not logged.
+ */
 const MAX_TRACKED_RPCS = 1_000
 
 /**
- * Rate limits for the log: the burst size, and the interval after which one more request may be logged. Proxies can ask for all requests to
- * be traced, and when nodes are down, all requests may fail.
+ * Rate limits for the log: the burst size, and the interval after which one more request may be
+ * logged. Proxies can ask for all requests to be traced, and when nodes are down, all requests may
+ * fail.
  */
 const TRACED_RATE: Rate = { size: 100, gain: 1, everyMs: 10_000 }
 const FAILED_RATE: Rate = { size: 20, gain: 1, everyMs: 60_000 }

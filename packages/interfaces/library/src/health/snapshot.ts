@@ -1,4 +1,5 @@
-// What the health checks know of a node at one moment. health.ts takes a snapshot, and the other files here read it.
+// What the health checks know of a node at one moment. health.ts takes a snapshot, and the other
+// files here read it.
 
 import type { MissingHomes, Symptom } from '@halley/cores'
 import type { Millis, Quorum } from '@halley/model'
@@ -20,11 +21,16 @@ export interface Snapshot {
   readonly disk: DiskRefusal | undefined
   /** This node's id. */
   readonly self?: string
-  /** The nodes whose disk hangs or is slow, or whose sandbox does not answer: this one, and those of `peers`. */
+  /**
+   * The nodes whose disk hangs or is slow, or whose sandbox does not answer: this one, and those of
+   * `peers`.
+   */
   readonly symptoms?: Partial<Record<Symptom, readonly string[]>>
   /** Whether new connections of clients are closed, because file descriptors run short. */
   readonly lacksDescriptors?: boolean | undefined
-  /** How long work waits for the CPU, and the time since a request was last refused because of that. */
+  /**
+   * How long work waits for the CPU, and the time since a request was last refused because of that.
+   */
   readonly waitMs?: Millis | undefined
   readonly sinceRefusalMs?: Millis | undefined
   /** The time since this process was last paused or blocked. */

@@ -1,5 +1,6 @@
-// The problems of nodes that answer, but cannot do their work or are slow at it (dht/request-path/src/stalls.ts). Their peers report them too.
-// Any storing peer can claim a stall, so its claim weighs no more than its absence would.
+// The problems of nodes that answer, but cannot do their work or are slow at it
+// (dht/request-path/src/stalls.ts). Their peers report them too. Any storing peer can claim a
+// stall, so its claim weighs no more than its absence would.
 import { someOf } from '@halley/model'
 import {
   countUp,

@@ -1,5 +1,6 @@
-// The notices about stuck objects: one for each kind, however many objects and nodes there are. They are not listed as problems, because an author's
-// mistake is no fault of the cluster. Their sentences have no keys, which not everybody who monitors a node may see.
+// The notices about stuck objects: one for each kind, however many objects and nodes there are.
+// They are not listed as problems, because an author's mistake is no fault of the cluster. Their
+// sentences have no keys, which not everybody who monitors a node may see.
 import type { StuckAtNode } from '@halley/cores'
 import type { StuckKind } from '@halley/model'
 import type { HealthNotice } from '@halley/model/problems'

@@ -1,4 +1,5 @@
-// Which counters indicate a problem. `halley status` imports this list without loading a node's code.
+// Which counters indicate a problem. `halley status` imports this list without loading a node's
+// code.
 import type { CounterName } from './counters.ts'
 
 /** The counters that stay at or near 0 while all is well. */

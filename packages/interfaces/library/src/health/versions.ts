@@ -1,5 +1,6 @@
-// This node's version of Halley, and a summary of the versions that its peers run, for `halley status`. Besides its version, each node
-// announces the highest protocol level ("form") that it can read (dht/model/src/peer-version.ts).
+// This node's version of Halley, and a summary of the versions that its peers run, for
+// `halley status`. Besides its version, each node announces the highest protocol level ("form")
+// that it can read (dht/model/src/peer-version.ts).
 
 import type { PeerVersions } from '@halley/cores'
 import { ownPeerVersion } from '@halley/model'

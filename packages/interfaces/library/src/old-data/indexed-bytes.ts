@@ -1,11 +1,15 @@
-// Releases up to 0.8.0 counted merge metadata as storage. A copy's next write must give back as many bytes as
-// its index entry has added, so a copy with such metadata is loaded together with that number.
+// Releases up to 0.8.0 counted merge metadata as storage. A copy's next write must give back as
+// many bytes as its index entry has added, so a copy with such metadata is loaded together with
+// that number.
 import { hasMergeMetadata, type IndexMark, type Key, type ObjectRecord } from '@halley/model'
 import type { Storage } from '@halley/storage'
 import { markOf } from '../driver/disk/disk-index.ts'
 import { isDamage } from '../driver/disk/notes.ts'
 
-/** Undefined if the bytes follow from the record, or the entry is damaged. The next write replaces that. */
+/**
+ * Undefined if the bytes follow from the record, or the entry is damaged. The next write replaces
+ * that.
+ */
 export function indexedBytes(
   storage: Storage,
   key: Key,

@@ -1,5 +1,5 @@
-// Release 0.5.0 moved a node's Raft groups into a folder of their own when its cluster merged into an older
-// one. The node warns of such a folder until the operator removes it.
+// Release 0.5.0 moved a node's Raft groups into a folder of their own when its cluster merged into
+// an older one. The node warns of such a folder until the operator removes it.
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 

@@ -1,8 +1,11 @@
-// Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes them in reverse order.
+// Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes
+// them in reverse order.
 //
-//   trust        whether this is a private cluster or an open network, and which peers may export objects (options.ts)
+//   trust        whether this is a private cluster or an open network, and which peers may export
+//                objects (options.ts)
 //   audience     the name of this cluster in the requests that users sign (../auth/audience.ts)
-//   standing     this node's role in the overlay: on probation, a home, leaving or visiting. Undefined in a ring
+//   standing     this node's role in the overlay: on probation, a home, leaving or visiting.
+//                Undefined in a ring
 //   electorate   the nodes whose majority has to agree before the Raft groups are created
 
 import { randomBytes, randomInt } from 'node:crypto'
@@ -177,12 +180,13 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   })
   assembled.resolve(running)
   classes.start()
-  // `stopClasses` is listed a second time, so that the classes stop before the network. Otherwise they would report its stop as a failure.
+  // `stopClasses` is listed a second time, so that the classes stop before the network. Otherwise
+  // they would report its stop as a failure.
   closers.push(stopClasses)
   closers.push(async () => {
     neighbours?.check()
-    // A home with a data folder is expected back, unless it has only just joined. So it hands over only if it leaves for good: moving its copies
-    // would cost more than its absence.
+    // A home with a data folder is expected back, unless it has only just joined. So it hands over
+    // only if it leaves for good: moving its copies would cost more than its absence.
     const isEphemeral =
       options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
     let left =
@@ -230,7 +234,8 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
   const node = new Node({
     Order: raft?.Order,
     self: identity.id,
-    // Two nodes that were started from the same backup must not mistake each other's versions for their own.
+    // Two nodes that were started from the same backup must not mistake each other's versions for
+    // their own.
     actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
     boot,
     secret: randomBytes(32).toString('hex'),
@@ -426,7 +431,8 @@ async function connect(
   const newcomer = standing && new NewcomerNote(opened.storage, countHeld() === 0)
   const role = {
     stores: !settings.isVisitor,
-    // Only the answer to its first greeting may show that the network is open. A private cluster lets no newcomer wait.
+    // Only the answer to its first greeting may show that the network is open. A private cluster
+    // lets no newcomer wait.
     isNewcomer: () => newcomer?.isSet === true && !settings.isClosed,
     isEstablished: () => standing?.isEstablished === true,
     isLate: () => standing?.isLate === true
@@ -437,7 +443,8 @@ async function connect(
     feed({ type: 'placement.role', node: id, stores })
     neighbours?.check()
   }
-  // Neighbours are checked at each connection, because a restarted node answers "not found" only when its former neighbours are back.
+  // Neighbours are checked at each connection, because a restarted node answers "not found" only
+  // when its former neighbours are back.
   const onConnected = (peer: string, agent: string): void => {
     driver.events.onConnected(peer, agent)
     neighbours?.check()
@@ -457,7 +464,8 @@ async function connect(
     ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : [])
   )
   started.resolve()
-  // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
+  // After a restart of all nodes, the sandbox then loads during the elections instead of after
+  // them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
   if (standing !== undefined)
     neighbours = watchNeighbours(network, (input) => {
@@ -520,8 +528,9 @@ async function joinNetwork(
       ...events,
       onListening: (ports) => {
         void addressBook.writePorts(ports)
-        // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start.
-        // They are stored only now that the network has accepted their addresses, so no invalid one is kept.
+        // If the node is killed before it has met others, it still knows its bootstrap nodes at the
+        // next start. They are stored only now that the network has accepted their addresses, so no
+        // invalid one is kept.
         void addressBook.add(bootstrap)
       }
     }
@@ -531,7 +540,10 @@ async function joinNetwork(
 /** The changes of the address book within this time are written together. */
 const ADDRESS_BOOK_MS = 500
 
-/** Keeps the address book, the electorate and the members' versions up to date. Returns a function that stops this, after a last update. */
+/**
+ * Keeps the address book, the electorate and the members' versions up to date. Returns a function
+ * that stops this, after a last update.
+ */
 function keepAddressBook(
   { addressBook, electorate, versionsFile }: Opened,
   network: Network,
@@ -577,8 +589,8 @@ async function closeAll(closers: Closers): Promise<void> {
   if (errors.length > 0) throw publicError(errors[0])
 }
 
-// The first message id of this run. Two runs draw the same number with a chance of 1 in 2^40; then one late answer may be mistaken for
-// another request's.
+// The first message id of this run. Two runs draw the same number with a chance of 1 in 2^40; then
+// one late answer may be mistaken for another request's.
 function firstMessageId(): number {
   // The factor spreads these numbers over all ids below 2^52.
   return randomInt(2 ** 40) * 2 ** 12

@@ -1,5 +1,6 @@
-// Connects the implementation of classes (packages/ordered/classes) to a real node: gives it the node's disk, log and clocks, and ways to scan
-// the always-writable objects. The interface is `ClassParts`, which the test network implements too.
+// Connects the implementation of classes (packages/ordered/classes) to a real node: gives it the
+// node's disk, log and clocks, and ways to scan the always-writable objects. The interface is
+// `ClassParts`, which the test network implements too.
 import { setTimeout } from 'node:timers/promises'
 import type { ClassParts, StoredVersion } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
@@ -32,7 +33,8 @@ export function classPartsOf(
       },
       write: (name, text) => writeNote(storage, `class ${name}`, text).catch(report)
     },
-    // Scans the whole network by exporting it. Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
+    // Scans the whole network by exporting it. Nodes place objects by the hashes of their keys, so
+    // there is no way to ask for a prefix.
     async scanPlain(prefix, cursor, withStates) {
       const { objects, silent, next } = await exportPage(cursor)
       const found = objects

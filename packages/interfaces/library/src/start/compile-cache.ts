@@ -1,4 +1,5 @@
-// Loads the code of a node through Node's compile cache, because libp2p consists of hundreds of modules.
+// Loads the code of a node through Node's compile cache, because libp2p consists of hundreds of
+// modules.
 import { constants, enableCompileCache, flushCompileCache } from 'node:module'
 import { fileURLToPath } from 'node:url'
 
@@ -6,11 +7,12 @@ import { fileURLToPath } from 'node:url'
 const INSTALLED = /^file:.*\/node_modules\/halley-dht\//
 
 /**
- * Node runs what it finds in the cache. Its default folder is below /tmp, where another user could plant
- * code. Ours is inside the package, so only a user who could change Halley can write to it. A checkout and a
- * program's bundle have no such folder, and so no cache.
+ * Node runs what it finds in the cache. Its default folder is below /tmp, where another user could
+ * plant code. Ours is inside the package, so only a user who could change Halley can write to it. A
+ * checkout and a program's bundle have no such folder, and so no cache.
  *
- * Node ignores the call if the program has enabled or disabled the cache, or if the folder cannot be written.
+ * Node ignores the call if the program has enabled or disabled the cache, or if the folder cannot
+ * be written.
  */
 export async function withCompileCache<Module>(load: () => Promise<Module>): Promise<Module> {
   const [installed] = INSTALLED.exec(import.meta.url) ?? []

@@ -1,8 +1,9 @@
-// Refuses to start a node that would be exposed by accident. The option `insecure` lifts both rules:
+// Refuses to start a node that would be exposed by accident. The option `insecure` lifts both
+// rules:
 //
 //   1. A server that admits every client stays on loopback.
-//   2. A node with tokens, users, logins or a ring needs a secret if other nodes can reach it. Otherwise a
-//      stranger's node joins, and bypasses them.
+//   2. A node with tokens, users, logins or a ring needs a secret if other nodes can reach it.
+//      Otherwise a stranger's node joins, and bypasses them.
 //
 // The decision needs only the options and no DNS, so it comes before any port is opened.
 import { BlockList, isIP } from 'node:net'
@@ -55,7 +56,8 @@ function serverFault({ [SERVERS]: servers = [] }: Exposure): string | undefined 
 }
 
 function networkFault(options: Exposure, remembered: readonly string[]): string | undefined {
-  // An optional secret counts, because it is the deliberate step by which a running cluster gets its secret.
+  // An optional secret counts, because it is the deliberate step by which a running cluster gets
+  // its secret.
   if ((options.secrets ?? []).length > 0) return undefined
   const threat = threatTo(options)
   const way = wayIn(options, remembered)
@@ -63,7 +65,9 @@ function networkFault(options: Exposure, remembered: readonly string[]): string 
   return `this node ${way} and has no secret, so a stranger's node could join it and ${threat}: give all nodes the same --secret-file (secrets)`
 }
 
-/** What a stranger's node could do, if the options show that the network is not meant for strangers. */
+/**
+ * What a stranger's node could do, if the options show that the network is not meant for strangers.
+ */
 function threatTo({ [SERVERS]: servers = [], jwtKeys, placement }: Exposure): string | undefined {
   const guarded = servers.find(({ isProtected }) => isProtected)
   if (guarded !== undefined) return `bypass ${guarded.protection}`
@@ -71,7 +75,10 @@ function threatTo({ [SERVERS]: servers = [], jwtKeys, placement }: Exposure): st
   return placement === 'ring' ? 'become a member of the ring' : undefined
 }
 
-/** How strangers reach the node. One that only dials is reached over that connection, and through relays. */
+/**
+ * How strangers reach the node. One that only dials is reached over that connection, and through
+ * relays.
+ */
 function wayIn(options: Exposure, remembered: readonly string[]): string | undefined {
   const { listen, announce, bootstrap, mdns } = options
   const ways = {

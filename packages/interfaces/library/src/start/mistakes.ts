@@ -1,6 +1,6 @@
-// Refuses mistakes in the options of createNode that no type checker has caught: unknown names, and values of
-// the wrong type. If `secret` were ignored, or the text "false" taken for true, the node would run
-// unprotected.
+// Refuses mistakes in the options of createNode that no type checker has caught: unknown names, and
+// values of the wrong type. If `secret` were ignored, or the text "false" taken for true, the node
+// would run unprotected.
 
 import { wallMs } from '@halley/clock'
 import { invalidRequest, refuseUnknown } from '@halley/local-client'
@@ -36,7 +36,10 @@ const SWITCHES = [
   'development'
 ]
 
-/** The numbers that nothing else checks at the start. NaN would lift such a limit, because every comparison with it is false. */
+/**
+ * The numbers that nothing else checks at the start. NaN would lift such a limit, because every
+ * comparison with it is false.
+ */
 const NUMBERS = ['relay', 'relayBytes', 'workers']
 
 const TRUSTS_EVERYBODY =

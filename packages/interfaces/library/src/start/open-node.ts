@@ -1,9 +1,11 @@
-// The first step of a start: checks the options, and opens the node's identity and storage. Nothing is sent to other nodes yet.
+// The first step of a start: checks the options, and opens the node's identity and storage. Nothing
+// is sent to other nodes yet.
 //
 //   audience       names the cluster in the requests that users sign
 //   provider       the identity provider, whose JWTs sign users in
 //   versionsFile   which release each member runs
-//   electorate     the nodes that vote on the creation of the Raft groups. `markForgetful` notes that this one may have forgotten its vote
+//   electorate     the nodes that vote on the creation of the Raft groups. `markForgetful` notes
+//                  that this one may have forgotten its vote
 //   witness        a file that shows whether an older copy was written over the database
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
@@ -65,7 +67,8 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   health.provider = provider
   const unwatched = await storageOf(options, identity, health).catch(
     async (error: { code?: string }) => {
-      // The key that this start has saved is not the database's, and would keep the right one from being accepted.
+      // The key that this start has saved is not the database's, and would keep the right one from
+      // being accepted.
       if (data !== undefined && !hadKey && error.code === 'FOLDER_OF_ANOTHER_NODE')
         await rm(join(data, 'identity.key'))
       throw error
@@ -103,7 +106,8 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
     )
   const addressBook = new AddressBook(storage, onUnwritten)
   refuseExposure(options, [...addressBook.nodes.values()].flat())
-  // Only its bootstrap addresses tell a node that has lost its database that there are others, which may have groups.
+  // Only its bootstrap addresses tell a node that has lost its database that there are others,
+  // which may have groups.
   const known = (isWiped ? byNode(options.bootstrap ?? []) : addressBook.nodes).keys()
   const electorate = new ElectorateFile(storage, [...known], onUnwritten)
   return {
@@ -127,7 +131,11 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   }
 }
 
-/** The node's identity. @param given the one that the program has passed. A data folder keeps it too, so that the commands can open that folder */
+/**
+ * The node's identity.
+ * @param given the one that the program has passed. A data folder keeps it too, so that the
+ *   commands can open that folder
+ */
 async function identityOf(
   data: string | undefined,
   given: Identity | undefined
@@ -174,8 +182,9 @@ async function storageOf(
   { log }: Health
 ): Promise<Storage> {
   if (data === undefined) return createMemoryStorage({ actor: randomBytes(8).toString('hex') })
-  // Drops all that a copied database may have out of date. The option `moved` skips this, unless the copy is known to be older than the node's
-  // last state (`isOlder`), as a backup of a running node is.
+  // Drops all that a copied database may have out of date. The option `moved` skips this, unless
+  // the copy is known to be older than the node's last state (`isOlder`), as a backup of a running
+  // node is.
   const whenCopied = async (storage: Storage, isOlder: boolean): Promise<void> => {
     if (moved && !isOlder) return
     await dropLocals(storage, log)

@@ -1,4 +1,5 @@
-// The options of createNode, and their checks. Most come from the table in `@halley/model`; those without a flag are declared here.
+// The options of createNode, and their checks. Most come from the table in `@halley/model`; those
+// without a flag are declared here.
 
 import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/cores'
 import { HalleyError, type LogLine } from '@halley/local-client'
@@ -33,38 +34,72 @@ import type { DeclaredOptions } from './declared-options.ts'
 
 export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap>
   extends DeclaredOptions {
-  /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */
+  /**
+   * Folder for the identity and the objects of the node. Default: none, the node keeps everything
+   * in memory.
+   */
   readonly data?: string
-  /** The node's Ed25519 key, as [libp2p](../build/libp2p.md) makes it. A data folder keeps it, and refuses any other. Default: that of the data folder, or a new one. */
+  /**
+   * The node's Ed25519 key, as [libp2p](../build/libp2p.md) makes it. A data folder keeps it, and
+   * refuses any other. Default: that of the data folder, or a new one.
+   */
   readonly privateKey?: PrivateKey
-  /** [Transports of libp2p](../build/libp2p.md#transports), besides the built-in ones. Default: none. */
+  /**
+   * [Transports of libp2p](../build/libp2p.md#transports), besides the built-in ones. Default:
+   * none.
+   */
   readonly transports?: readonly TransportFactory[]
-  /** [Services of libp2p](../build/libp2p.md#services), which appear in `node.libp2p.services`. Default: none. */
+  /**
+   * [Services of libp2p](../build/libp2p.md#services), which appear in `node.libp2p.services`.
+   * Default: none.
+   */
   readonly services?: ServiceFactories<Services>
-  /** Serves `provide`, `cancelReprovide` and `findProviders` of `node.libp2p.contentRouting` from [topics](../start/dht.md#announce-and-find-peers). Default: false. */
+  /**
+   * Serves `provide`, `cancelReprovide` and `findProviders` of `node.libp2p.contentRouting` from
+   * [topics](../start/dht.md#announce-and-find-peers). Default: false.
+   */
   readonly contentRouting?: boolean
-  /** Lets [swarms](../build/swarms.md#through-mainline) find peers in BitTorrent's public DHT, without a server. Default: false. */
+  /**
+   * Lets [swarms](../build/swarms.md#through-mainline) find peers in BitTorrent's public DHT,
+   * without a server. Default: false.
+   */
   readonly mainline?:
     | boolean
     | {
-        /** `HOST:PORT` of the nodes through which to enter it, in place of the well-known public ones. */
+        /**
+         * `HOST:PORT` of the nodes through which to enter it, in place of the well-known public
+         * ones.
+         */
         readonly bootstrap: readonly string[]
       }
-  /** Secrets of the cluster: other nodes have to know one of them. More than one is for replacing a secret. Default: none. */
+  /**
+   * Secrets of the cluster: other nodes have to know one of them. More than one is for replacing a
+   * secret. Default: none.
+   */
   readonly secrets?: readonly string[]
   /**
-   * Limits of objects with code. Give all nodes the same: the coordinator of an event applies its own. Default: 100,000 `instructions`,
-   * 100,000 `memoryBytes`, 102,400 `stateBytes` and 1,048,576 `codeBytes`. Deployed code in a private cluster has 200,000,000
-   * `instructions`, 64,000,000 `memoryBytes` and 1,048,576 `stateBytes`, unless they are set here.
+   * Limits of objects with code. Give all nodes the same: the coordinator of an event applies its
+   * own. Default: 100,000 `instructions`, 100,000 `memoryBytes`, 102,400 `stateBytes` and 1,048,576
+   * `codeBytes`. Deployed code in a private cluster has 200,000,000 `instructions`, 64,000,000
+   * `memoryBytes` and 1,048,576 `stateBytes`, unless they are set here.
    */
   readonly limits?: Partial<ObjectLimits>
   /** The destinations of webhooks, by name. Give all nodes the same. Default: none. */
   readonly webhooks?: Readonly<Record<string, DestinationOptions>>
-  /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */
+  /**
+   * Called with each event that an operator should know of, such as another node that is down.
+   * Default: nothing is logged.
+   */
   readonly log?: (event: LogEvent) => void
-  /** Called with each line that a handler or a method logs at this node, and with each of their failures. Default: none. */
+  /**
+   * Called with each line that a handler or a method logs at this node, and with each of their
+   * failures. Default: none.
+   */
   readonly onObjectLog?: (key: string, line: Omit<LogLine, 'seq'>) => void
-  /** Helps an author to find mistakes, as `halley dev` does: tells `onObjectLog` of states above 100 KB, and drops what `comet.cached` holds before every tenth call or so. Default: false. */
+  /**
+   * Helps an author to find mistakes, as `halley dev` does: tells `onObjectLog` of states above
+   * 100 KB, and drops what `comet.cached` holds before every tenth call or so. Default: false.
+   */
   readonly development?: boolean
   /** Advanced options: docs/reference/tuning.md lists them. */
   readonly tuning?: Partial<
@@ -91,7 +126,8 @@ export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap>
 const ADDRESS_LISTS = ['listen', 'announce', 'bootstrap'] as const
 
 /**
- * Accepts a single address in place of a list, because JavaScript callers have no type checker to warn them.
+ * Accepts a single address in place of a list, because JavaScript callers have no type checker to
+ * warn them.
  *
  * @throws HalleyError BAD_MULTIADDR
  */
@@ -156,7 +192,8 @@ export function isClosed({ secrets = [], secretOptional = false }: CreateNodeOpt
 }
 
 /**
- * Whether no stranger can run a node of the cluster: others need the secret, or this node neither listens nor dials beyond its machine.
+ * Whether no stranger can run a node of the cluster: others need the secret, or this node neither
+ * listens nor dials beyond its machine.
  * @param remembered the addresses of nodes from earlier runs
  */
 export function isPrivate(options: CreateNodeOptions, remembered: readonly string[]): boolean {
@@ -188,12 +225,17 @@ export function idsIn(option: readonly string[] | undefined): string[] {
   return [option ?? []].flat().map((id) => id.trim())
 }
 
-/** Whether only programs on this machine can use the address. A WebSocket on loopback is also reached by a proxy, and by any web page. */
+/**
+ * Whether only programs on this machine can use the address. A WebSocket on loopback is also
+ * reached by a proxy, and by any web page.
+ */
 export function isConfined(address: string): boolean {
   return isLoopback(address) && webSocketOf(address.trim().replace(/\/p2p\/.*/, '')) === undefined
 }
 
-/** Whether the address is on this machine. One of libp2p's memory transport is even in this process. */
+/**
+ * Whether the address is on this machine. One of libp2p's memory transport is even in this process.
+ */
 export function isLoopback(address: string): boolean {
   return /^\/(ip4\/127\.|ip6\/::1\/|memory\/)/.test(address)
 }

@@ -1,4 +1,5 @@
-// One node's announcement under one topic: finds it a bucket (tree.ts), and remembers where it is stored, so that it can be withdrawn.
+// One node's announcement under one topic: finds it a bucket (tree.ts), and remembers where it is
+// stored, so that it can be withdrawn.
 
 import { HalleyError } from '@halley/local-client'
 import type { PrivateKey } from '@halley/network'
@@ -20,8 +21,9 @@ const RETRY_MS = 20_000
 const MOVED_MS = 25
 
 /**
- * A renewal starts at the parent of the peer's bucket. That spares the root, and restores the way to the bucket if the parent was lost with its
- * homes. After this time, one starts at the root again: a full bucket leads readers to its children only for an hour after it has last turned a
+ * A renewal starts at the parent of the peer's bucket. That spares the root, and restores the way
+ * to the bucket if the parent was lost with its homes. After this time, one starts at the root
+ * again: a full bucket leads readers to its children only for an hour after it has last turned a
  * peer away.
  */
 const DESCEND_MS = 30 * 60_000
@@ -83,7 +85,8 @@ export class Announcement {
       try {
         if (!(await this.#write(bucket, body))) continue
       } catch (error) {
-        // A crowd can overload the root. A bucket that fails may be skipped if readers go past it too.
+        // A crowd can overload the root. A bucket that fails may be skipped if readers go past it
+        // too.
         if (error instanceof Untimely || !(await tree.read(bucket)).spills) throw error
         hasSkipped = true
         continue
@@ -107,7 +110,10 @@ export class Announcement {
     }
   }
 
-  /** Also withdraws what the node has announced before a restart. A withdrawal in the root covers that, because every reader sees it. */
+  /**
+   * Also withdraws what the node has announced before a restart. A withdrawal in the root covers
+   * that, because every reader sees it.
+   */
   async withdrawEverywhere(): Promise<void> {
     const { tree, key } = this.#parts
     this.isActive = false
@@ -133,7 +139,8 @@ export class Announcement {
       return isStored
     } catch (error) {
       if (!NOTHING_WRITTEN.has((error as HalleyError).code)) this.#stored.set(bucket, at)
-      // The clock has been wrong, perhaps before a restart. The bucket knows which time the retry has to exceed.
+      // The clock has been wrong, perhaps before a restart. The bucket knows which time the retry
+      // has to exceed.
       if (error instanceof Untimely) {
         const own = (await tree.read(bucket)).entries.filter(({ peer }) => peer === peerOf(key))
         this.#latestAt = Math.max(0, ...own.map((entry) => entry.at))

@@ -1,5 +1,6 @@
-// The entries of a topic: what a peer says about itself, and its signature. The signature covers the bucket's key and the time, so an entry
-// is valid in no other bucket, and cannot replace a later one.
+// The entries of a topic: what a peer says about itself, and its signature. The signature covers
+// the bucket's key and the time, so an entry is valid in no other bucket, and cannot replace a
+// later one.
 import { COORDINATE_DIMENSIONS, type Coordinate, LruMap, sha256 } from '@halley/model'
 import { type PrivateKey, peerAddresses } from '@halley/network'
 import { isLoopback, isPrivate } from '@libp2p/utils'
@@ -68,7 +69,10 @@ function signedText(bucket: string, at: number, body: string): string {
   return `${bucket} ${at} ${body}`
 }
 
-/** If the addresses do not all fit, public and relayed ones are preferred to private ones, and those to loopback. */
+/**
+ * If the addresses do not all fit, public and relayed ones are preferred to private ones, and those
+ * to loopback.
+ */
 export function encodeContact({ addresses, coordinates }: Contact): string {
   const rank = (address: Multiaddr): number =>
     String(address).includes('/p2p-circuit')
@@ -83,7 +87,10 @@ export function encodeContact({ addresses, coordinates }: Contact): string {
   }
 }
 
-/** Undefined for a withdrawal, and for a body that is malformed or has only odd addresses: a peer may sign anything, and must not make a search fail. */
+/**
+ * Undefined for a withdrawal, and for a body that is malformed or has only odd addresses: a peer
+ * may sign anything, and must not make a search fail.
+ */
 export function decodeContact(body: string): Contact | undefined {
   try {
     const { addresses, coordinates } = JSON.parse(body)

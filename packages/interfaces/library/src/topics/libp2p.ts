@@ -1,4 +1,5 @@
-// Connects topics to libp2p: its keys and peer ids, and the service behind the option `contentRouting`.
+// Connects topics to libp2p: its keys and peer ids, and the service behind the option
+// `contentRouting`.
 import { untilAborted } from '@halley/clock'
 import type { Identity, NodeLibp2p } from '@halley/network'
 import { privateKeyFromProtobuf, publicKeyFromRaw } from '@libp2p/crypto/keys'
@@ -18,7 +19,8 @@ export function signingAs({ privateKey }: Identity): Pick<TopicParts, 'key' | 'i
 }
 
 /**
- * The topic of a CID is its multihash, so all CIDs of the same content have the same providers, as in kad-dht.
+ * The topic of a CID is its multihash, so all CIDs of the same content have the same providers, as
+ * in kad-dht.
  * @param started libp2p's services start before the node does, so their requests wait for it
  */
 export function contentRouter(started: () => Promise<NodeTopics>): ContentRoutingProvider {

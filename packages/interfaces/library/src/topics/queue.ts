@@ -17,10 +17,16 @@ const SLOTS = 32
 const FIRST_PAUSE_MS = 250
 const LONGEST_PAUSE_MS = 4_000
 
-/** How long a job is retried after its first failure. That is enough to replace homes that have crashed. */
+/**
+ * How long a job is retried after its first failure. That is enough to replace homes that have
+ * crashed.
+ */
 const PATIENCE_MS = 20_000
 
-/** How often a job is retried if nodes are overloaded, which the queue itself may cause. That takes about two minutes. */
+/**
+ * How often a job is retried if nodes are overloaded, which the queue itself may cause. That takes
+ * about two minutes.
+ */
 const OVERLOAD_RETRIES = 32
 const OVERLOAD = new Set(['BUSY', 'BUDGET_EXCEEDED'])
 
@@ -29,7 +35,10 @@ export class Queue {
   readonly #isRetried: (error: unknown) => boolean
   /** Each function starts a job. */
   readonly #waiting = { call: [] as (() => void)[], background: [] as (() => void)[] }
-  /** For each topic: how many jobs it has, and a promise that resolves when all those with a slot have ended. */
+  /**
+   * For each topic: how many jobs it has, and a promise that resolves when all those with a slot
+   * have ended.
+   */
   readonly #topics = new Map<string, { jobs: number; turn: Promise<unknown> }>()
   /** For each job that has not ended, the function that makes it fail. */
   readonly #unfinished = new Set<(error: Error) => void>()

@@ -1,5 +1,5 @@
-// `node.topics`: announces a node under topics, renews its announcements, and finds other peers. It needs only puts and gets, so it also runs
-// on visitors and in the test network.
+// `node.topics`: announces a node under topics, renews its announcements, and finds other peers. It
+// needs only puts and gets, so it also runs on visitors and in the test network.
 import { untilAborted } from '@halley/clock'
 import { HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
 import { type Coordinate, distance, roundCoordinate } from '@halley/model'
@@ -15,10 +15,12 @@ import { type OnShortfall, pathOf, rootOf, Tree, type TreeParts } from './tree.t
 /** [Peer discovery](../start/dht.md#announce-and-find-peers). A topic is any text, or bytes. */
 export interface Topics {
   /**
-   * Announces this node, and resolves when others can find and dial it. The announcement is renewed every five minutes and when the node's
-   * addresses change, until `withdraw` or the node's stop. After a crash, it expires within 15 minutes. A node that needs a relay and finds none
-   * is announced with a warning.
-   * @throws HalleyError as a put does, after retries. Nothing is renewed unless a call has succeeded
+   * Announces this node, and resolves when others can find and dial it. The announcement is renewed
+   * every five minutes and when the node's addresses change, until `withdraw` or the node's stop.
+   * After a crash, it expires within 15 minutes. A node that needs a relay and finds none is
+   * announced with a warning.
+   * @throws HalleyError as a put does, after retries. Nothing is renewed unless a call has
+   *   succeeded
    */
   announce(topic: string | Uint8Array): Promise<void>
   /**
@@ -27,19 +29,26 @@ export interface Topics {
    */
   withdraw(topic: string | Uint8Array): Promise<void>
   /**
-   * The peers of a topic: first those that are still renewing, the nearest first, and then the others by age. In a large topic they are chosen
-   * from a sample, which favours this node's region.
-   * @throws HalleyError as a get does, if too few peers were found because a part of the topic could not be read
+   * The peers of a topic: first those that are still renewing, the nearest first, and then the
+   * others by age. In a large topic they are chosen from a sample, which favours this node's
+   * region.
+   * @throws HalleyError as a get does, if too few peers were found because a part of the topic
+   *   could not be read
    */
   find(topic: string | Uint8Array, options?: FindOptions): Promise<TopicPeer[]>
 }
 
-/** The type of `node.topics`. It is separate from `Topics`, which programs also implement, as in a test double. */
+/**
+ * The type of `node.topics`. It is separate from `Topics`, which programs also implement, as in a
+ * test double.
+ */
 export interface JoinableTopics extends Topics {
   /**
-   * Keeps this node connected to the peers that have [joined the same topic](../build/swarms.md), with one socket for each. It resolves at once,
-   * and the work continues in the background. Only peers that know the name get a socket, and `find` does not list them.
-   * @throws HalleyError REQUEST_INVALID for a wrong option, or if the node has joined this topic already
+   * Keeps this node connected to the peers that have [joined the same topic](../build/swarms.md),
+   * with one socket for each. It resolves at once, and the work continues in the background. Only
+   * peers that know the name get a socket, and `find` does not list them.
+   * @throws HalleyError REQUEST_INVALID for a wrong option, or if the node has joined this topic
+   *   already
    */
   join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm>
 }
@@ -58,7 +67,10 @@ export interface TopicPeer {
   readonly id: string
   /** For `node.libp2p.dial`. Each ends with the id, so a dial reaches that peer or fails. */
   readonly multiaddrs: Multiaddr[]
-  /** The time since the peer last renewed its announcement. Above six minutes, it has probably crashed. */
+  /**
+   * The time since the peer last renewed its announcement. Above six minutes, it has probably
+   * crashed.
+   */
   readonly ageMs: number
   /** Estimated from the coordinates that the peer claims. Absent if either node has none yet. */
   readonly estimatedRttMs?: number
@@ -97,10 +109,16 @@ const LOCAL_ONLY =
 /** A stop gives up after this long without a successful withdrawal. */
 const STOP_MS = 5_000
 
-/** The part of a search's results that goes to the latest announcements. Otherwise near peers that have just crashed could hide all others. */
+/**
+ * The part of a search's results that goes to the latest announcements. Otherwise near peers that
+ * have just crashed could hide all others.
+ */
 const LATEST_SHARE = 1 / 4
 
-/** Announcements that are less far apart count as equally late, because their order says nothing about which peer is still up. */
+/**
+ * Announcements that are less far apart count as equally late, because their order says nothing
+ * about which peer is still up.
+ */
 const SAME_AGE_MS = 30_000
 
 type Abortable = Pick<FindOptions, 'signal'>
@@ -125,7 +143,9 @@ export class NodeTopics implements Topics {
     this.#tree = new Tree(parts, (read) => reads.run(`${this.#reads++}`, 'call', read))
   }
 
-  /** @param options for libp2p's `provide`. An announcement that is aborted in flight is not renewed */
+  /**
+   * @param options for libp2p's `provide`. An announcement that is aborted in flight is not renewed
+   */
   async announce(topic: string | Uint8Array, { signal }: Abortable = {}): Promise<void> {
     const root = rootOf(topic)
     const check = (): void => {
@@ -245,7 +265,10 @@ export class NodeTopics implements Topics {
       )
   }
 
-  /** Waits while the node is getting an address that others can dial. After a wait in vain, nobody waits again until it has got one. */
+  /**
+   * Waits while the node is getting an address that others can dial. After a wait in vain, nobody
+   * waits again until it has got one.
+   */
   async #untilDialable(): Promise<void> {
     const { awaitsAddress = () => false, sleep } = this.#parts
     const wait = async (): Promise<void> => {
@@ -276,7 +299,8 @@ function best(peers: readonly TopicPeer[], limit: number): TopicPeer[] {
   const ranked = byAge.toSorted((a, b) => lateness(a) - lateness(b) || rtt(a) - rtt(b))
   if (ranked.length <= limit) return ranked
   const chosen = new Set<TopicPeer>()
-  // Each of the latest announcements wins a place, which goes to the nearest peer of about its age. That may be its own peer.
+  // Each of the latest announcements wins a place, which goes to the nearest peer of about its age.
+  // That may be its own peer.
   for (const latest of byAge.slice(0, limit * LATEST_SHARE)) {
     const nearest = ranked.find(
       (peer) => !chosen.has(peer) && peer.ageMs < latest.ageMs + SAME_AGE_MS

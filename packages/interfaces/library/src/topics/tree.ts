@@ -1,12 +1,16 @@
-// Reads and writes the objects of a topic. They form a tree of buckets (bucket.aso.js), in which each has eight children. A peer is stored in
-// the first bucket on its path that has room. So a small topic is one object, and a large one spreads over the network.
+// Reads and writes the objects of a topic. They form a tree of buckets (bucket.aso.js), in which
+// each has eight children. A peer is stored in the first bucket on its path that has room. So a
+// small topic is one object, and a large one spreads over the network.
 //
 //   halley:topic/CODE/TOPIC/       the root; CODE and TOPIC are hashes
-//   halley:topic/CODE/TOPIC/5      the first two digits of a path come from the peer's coordinates, so near peers share buckets
-//   halley:topic/CODE/TOPIC/507    further digits come from its private key, so nobody can fill its path in advance
+//   halley:topic/CODE/TOPIC/5      the first two digits of a path come from the peer's coordinates,
+//                                  so near peers share buckets
+//   halley:topic/CODE/TOPIC/507    further digits come from its private key, so nobody can fill its
+//                                  path in advance
 //
-// Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code under these
-// keys. A dishonest node may, so a bucket with other code or with forged entries counts as full.
+// Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code
+// under these keys. A dishonest node may, so a bucket with other code or with forged entries counts
+// as full.
 import { readFileSync } from 'node:fs'
 import { type Client, HalleyError, invalidRequest, unlessFails } from '@halley/local-client'
 import { BUCKET_PIN, type Coordinate, LruMap, sha256, TOPIC_PREFIX } from '@halley/model'
@@ -25,7 +29,10 @@ const DEPTH = 12
 /** How many digits of a path come from the coordinates. */
 const REGION_DIGITS = 2
 
-/** Divides each half of an axis of the coordinates. Continents lie about twice as far from the origin. */
+/**
+ * Divides each half of an axis of the coordinates. Continents lie about twice as far from the
+ * origin.
+ */
 const REGION_MS = 40
 
 /** The most that a bucket holds, after a merge. */
@@ -34,7 +41,10 @@ const MAX_ENTRIES = 64
 /** The fewest peers among which the nearest are chosen. */
 const SAMPLE = 100
 
-/** Ends a search in a tree that an attacker has grown. A topic with 10,000 peers has about 600 buckets. */
+/**
+ * Ends a search in a tree that an attacker has grown. A topic with 10,000 peers has about 600
+ * buckets.
+ */
 const MAX_READS = 10_000
 
 /** The key of a topic's root. Text stands for its bytes in UTF-8. */
@@ -81,7 +91,10 @@ export interface TreeParts {
   readonly now: () => number
 }
 
-/** A bucket has refused the time of an entry: a clock is wrong, or the bucket has a later entry of the peer. */
+/**
+ * A bucket has refused the time of an entry: a clock is wrong, or the bucket has a later entry of
+ * the peer.
+ */
 export class Untimely extends HalleyError {}
 
 type Pace = (read: () => Promise<void>) => Promise<void>
@@ -104,7 +117,8 @@ export class Tree {
 
   /**
    * Stores an entry, and creates the bucket if necessary. Returns false if the bucket is full.
-   * @param mayBeAbsent sends the bucket's code along, so that one put suffices even for a new bucket
+   * @param mayBeAbsent sends the bucket's code along, so that one put suffices even for a new
+   *   bucket
    */
   async write(key: string, entry: Entry, mayBeAbsent: boolean): Promise<boolean> {
     const { client } = this.#parts
@@ -142,7 +156,10 @@ export class Tree {
     }
   }
 
-  /** The times of a peer's announcements, by bucket. It may have had other coordinates, so all regions are searched. */
+  /**
+   * The times of a peer's announcements, by bucket. It may have had other coordinates, so all
+   * regions are searched.
+   */
   async locate(path: readonly string[], peer: string): Promise<Map<string, number>> {
     const times = new Map<string, number>()
     const visit = async (key: string, depth: number): Promise<void> => {
@@ -159,8 +176,10 @@ export class Tree {
   }
 
   /**
-   * Reads the buckets on a path, and then those nearest to its end, until it has `wanted` announcements that are not overdue.
-   * @param onShortfall gets the error of a bucket that could not be read, if the others have too few. By default, that is thrown
+   * Reads the buckets on a path, and then those nearest to its end, until it has `wanted`
+   * announcements that are not overdue.
+   * @param onShortfall gets the error of a bucket that could not be read, if the others have too
+   *   few. By default, that is thrown
    */
   async collect(
     path: readonly string[],

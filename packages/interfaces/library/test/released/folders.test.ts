@@ -30,7 +30,8 @@ for (const name of RELEASED_FOLDERS)
 
 const cluster = clusters()
 
-// The bytes on that disk are right. But no new home ever got these objects, and their timers stopped at each restart.
+// The bytes on that disk are right. But no new home ever got these objects, and their timers
+// stopped at each restart.
 test(
   'objects whose keys begin with a byte order mark reach the other homes, and their timers are found',
   { timeout: 60_000 },

@@ -10,7 +10,10 @@ import { keyOf, ROOT } from './world.ts'
 
 const start = clusters()
 
-/** Announces a new peer through the member. A busy machine may cause retries, but a budget that is used up must not be waited out. */
+/**
+ * Announces a new peer through the member. A busy machine may cause retries, but a budget that is
+ * used up must not be waited out.
+ */
 async function announce({ client }: Member, name: string, topic = 'chat'): Promise<void> {
   const put: typeof client.put = (key, options) =>
     client.put(key, options).catch((error) => {

@@ -1,4 +1,5 @@
-// The LAN and Mainline as further sources of a swarm's peers. `npm run nat -- lan` has real multicast.
+// The LAN and Mainline as further sources of a swarm's peers. `npm run nat -- lan` has real
+// multicast.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SwarmWorld } from './swarm-world.ts'

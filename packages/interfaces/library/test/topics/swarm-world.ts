@@ -1,4 +1,5 @@
-// Swarms over channels in memory, in the virtual time of world.ts. A test chooses the latency and the route of each channel, and can play a peer by hand.
+// Swarms over channels in memory, in the virtual time of world.ts. A test chooses the latency and
+// the route of each channel, and can play a peer by hand.
 import { setImmediate as settled } from 'node:timers/promises'
 import { createPrng } from '@halley/model'
 import type { Channel, ChannelListener } from '@halley/network'

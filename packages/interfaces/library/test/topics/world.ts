@@ -1,5 +1,6 @@
-// Peers of topics over one store of buckets, in virtual time. The store runs the bucket's own code without a sandbox, so a test can fail any
-// request, and hours cost milliseconds. packages/measuring/testing/test/topics*.test.ts have the nodes' part.
+// Peers of topics over one store of buckets, in virtual time. The store runs the bucket's own code
+// without a sandbox, so a test can fail any request, and hours cost milliseconds.
+// packages/measuring/testing/test/topics*.test.ts have the nodes' part.
 import { readFileSync } from 'node:fs'
 import { setImmediate as settled } from 'node:timers/promises'
 import { HalleyError } from '@halley/local-client'
@@ -59,7 +60,10 @@ export class World {
     }
   }
 
-  /** Lets time pass until the work has ended. Gives the code of its error, or `done`, and its duration. */
+  /**
+   * Lets time pass until the work has ended. Gives the code of its error, or `done`, and its
+   * duration.
+   */
   async outcome(work: Promise<unknown>): Promise<[string, number]> {
     let outcome = 'hangs'
     const begun = this.now

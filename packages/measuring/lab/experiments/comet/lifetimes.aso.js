@@ -1,5 +1,6 @@
-// Records how long each new neighbour stays, at Comet's default interval of ten minutes. Only nodes that arrive early enough to be followed
-// for the full time count. Otherwise the end of the run would favour short lifetimes.
+// Records how long each new neighbour stays, at Comet's default interval of ten minutes. Only nodes
+// that arrive early enough to be followed for the full time count. Otherwise the end of the run
+// would favour short lifetimes.
 const EVERY_MS = 600_000
 const ENROL_MS = 36 * 3_600_000
 const FOLLOW_MS = 12 * 3_600_000

@@ -1,5 +1,6 @@
-// Repeats the evaluation of the Comet paper. Three ordinary experiments get a result folder each, so they resume and can be changed like any
-// other. One real node is measured besides (one-node.ts), and a report sets all figures beside the paper's numbers (figures.ts).
+// Repeats the evaluation of the Comet paper. Three ordinary experiments get a result folder each,
+// so they resume and can be changed like any other. One real node is measured besides
+// (one-node.ts), and a report sets all figures beside the paper's numbers (figures.ts).
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { escaped } from '@halley/drawing'
@@ -94,7 +95,8 @@ export async function evaluateComet(options: CometOptions) {
     }),
     trackerPart(samplesOf('tracker', await columnOf(join(folder, 'tracker'), 'lookups', 'named')))
   ]
-  // The other kinds of warning are about single runs and their lookups, which the figures do not show.
+  // The other kinds of warning are about single runs and their lookups, which the figures do not
+  // show.
   const warnings = Object.entries(studies).flatMap(([name, study]) =>
     warningsOf(study).flatMap(({ kind, text }) => (kind === 'run' ? `${name}: ${text}` : []))
   )

@@ -1,12 +1,16 @@
-// The four figures of the Comet paper (Geambasu and others, OSDI 2010), from the measurements of evaluation.ts. Each number of the paper
-// says whether its text states it, or it was read off a figure or derived.
+// The four figures of the Comet paper (Geambasu and others, OSDI 2010), from the measurements of
+// evaluation.ts. Each number of the paper says whether its text states it, or it was read off a
+// figure or derived.
 import { BASES, type Basis } from '../experiment/expectations.ts'
 import { cdfOf } from '../results/object-figures.ts'
 import type { Expected, Figure, Series } from '../results/plot.ts'
 import { mean, quantile } from '../results/statistics.ts'
 import type { Latency, Memory, Throughput } from './one-node.ts'
 
-/** A number of the paper, and the range of Halley's over the swept settings, or over the rounds of a benchmark. */
+/**
+ * A number of the paper, and the range of Halley's over the swept settings, or over the rounds of a
+ * benchmark.
+ */
 export interface Compared {
   readonly what: string
   readonly paper: number
@@ -142,7 +146,8 @@ export function memoryPart(all: readonly Memory[]): Part {
   const fullOf = (isActive: boolean) =>
     all.flatMap((one) => (one.isActive === isActive ? one.steps.slice(-1) : []))
   const [full, plain] = [fullOf(true), fullOf(false)]
-  // The paper compares whole processes with short values. Only the first node was measured alone in its process.
+  // The paper compares whole processes with short values. Only the first node was measured alone in
+  // its process.
   const footprintOf = ([short]: typeof full) => all[0]!.emptyBytes + short!.bytes
   return {
     figure: {

@@ -1,4 +1,5 @@
-// Measures what handlers cost a single real node, as the Comet paper does: local operations on a store in memory, without a network.
+// Measures what handlers cost a single real node, as the Comet paper does: local operations on a
+// store in memory, without a network.
 import { Session } from 'node:inspector/promises'
 import { setImmediate } from 'node:timers/promises'
 import { eachOf, steadyMs } from '@halley/clock'
@@ -10,8 +11,9 @@ const IN_FLIGHT = 8
 /** V8 takes several seconds to compile the request path. */
 const ROUNDS = { warmUp: 3, measured: 3 }
 /**
- * The paper's "instructions" are turns of this loop (`LuaNodeWorkload` in the authors' source, alevy/comet), so equal work is an equal
- * number of turns. Reading the clock keeps the node from answering out of its cache of gets.
+ * The paper's "instructions" are turns of this loop (`LuaNodeWorkload` in the authors' source,
+ * alevy/comet), so equal work is an equal number of turns. Reading the clock keeps the node from
+ * answering out of its cache of gets.
  */
 const LOOP = `export default { turns: 0, onGet() {
   comet.getSystemTime()
@@ -116,7 +118,8 @@ export async function measureLatency(roundMs: number, signal: AbortSignal): Prom
 }
 
 export async function measureMemory(objects: number, signal: AbortSignal): Promise<Memory[]> {
-  // All nodes run to the end. The garbage of a stopped one could be freed while the next is measured.
+  // All nodes run to the end. The garbage of a stopped one could be freed while the next is
+  // measured.
   const nodes: HalleyNode[] = []
   const results: Memory[] = []
   try {

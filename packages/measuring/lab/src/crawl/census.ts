@@ -1,5 +1,6 @@
-// Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if a visit has sighted it (`sightingsIn`). It is `unreachable`
-// if all of its addresses that were dialled were silent, closed or another node's. Any other node is `unknown`.
+// Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if a visit has sighted
+// it (`sightingsIn`). It is `unreachable` if all of its addresses that were dialled were silent,
+// closed or another node's. Any other node is `unknown`.
 import { sharedPrefixBits } from '@halley/membership'
 import { defined } from '@halley/model'
 import { shown } from '../results/metrics.ts'
@@ -20,14 +21,19 @@ export interface CountedNode extends FoundNode {
 export type Census = ReadonlyMap<string, CountedNode>
 
 const ABSENT: readonly string[] = ['OTHER_ID', 'REFUSED', 'TIMEOUT']
-/** Most nodes also list addresses of their own local network, or of an IP version or a transport that the crawler lacks. */
+/**
+ * Most nodes also list addresses of their own local network, or of an IP version or a transport
+ * that the crawler lacks.
+ */
 export const NOT_DIALLED: readonly string[] = ['OUT_OF_RANGE', 'NO_ROUTE', 'UNSUPPORTED_TRANSPORT']
 
 /**
- * The visits of one crawl that show a node to be up. The census and the sessions of a series both use this rule.
+ * The visits of one crawl that show a node to be up. The census and the sessions of a series both
+ * use this rule.
  *
- * An address counts for the last id that has answered there, so a node that restarts between two visits counts once. An id does not count
- * if it has changed during the visit: a server that invents an id for each answer would add a short session to every crawl.
+ * An address counts for the last id that has answered there, so a node that restarts between two
+ * visits counts once. An id does not count if it has changed during the visit: a server that
+ * invents an id for each answer would add a short session to every crawl.
  */
 export function sightingsIn<
   Seen extends Pick<Visit, 'address' | 'id' | 'outcome' | 'isBeyondLimit'>
@@ -85,7 +91,10 @@ function worthOf({ outcome, neighbors }: Visit): number {
   return outcome === 'READ' ? Number.POSITIVE_INFINITY : (neighbors?.length ?? -1)
 }
 
-/** Reports a lookup for each node that the crawl has come to, and a node's row for each one that is up. */
+/**
+ * Reports a lookup for each node that the crawl has come to, and a node's row for each one that is
+ * up.
+ */
 export function recordRows(
   census: Census,
   positionOf: Walker['positionOf'],
@@ -156,7 +165,9 @@ export function entriesIn(census: Census): Record<CountedNode['state'], number> 
   return entries
 }
 
-/** Why a crawl that has run to its end found so few nodes. Undefined if it found none, or enough. */
+/**
+ * Why a crawl that has run to its end found so few nodes. Undefined if it found none, or enough.
+ */
 export function whyFew(census: Census, walker: Walker): string | undefined {
   const reasons = [whyAlone(census, walker), whySmall(census, walker)]
   return reasons.filter(Boolean).join('; ') || undefined

@@ -1,5 +1,6 @@
-// The crawler of `halley lab crawl`, which maps a live DHT. It visits an address, reads the routing table of the node that answers there,
-// and continues with the addresses in that table. It only records what it observes: census.ts draws the conclusions.
+// The crawler of `halley lab crawl`, which maps a live DHT. It visits an address, reads the routing
+// table of the node that answers there, and continues with the addresses in that table. It only
+// records what it observes: census.ts draws the conclusions.
 import { setMaxListeners } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
@@ -26,7 +27,10 @@ export interface Visit extends Readonly<Traffic> {
   /** The id under which the address was listed, and the id that answered there. */
   readonly expected?: string | undefined
   readonly id?: string
-  /** `READ`: the whole table was read. `ANSWERED`: the table was left to another visit, or is beyond the limit. */
+  /**
+   * `READ`: the whole table was read. `ANSWERED`: the table was left to another visit, or is beyond
+   * the limit.
+   */
   readonly outcome: 'READ' | 'ANSWERED' | Failure['outcome']
   readonly detail?: string
   /** The crawl had reached its limit, and so does not count the node that answered. */
@@ -61,9 +65,14 @@ interface Lead {
   readonly wasSilent?: boolean
 }
 
-/** This many visits may always be in flight. More begin only while the machine has room for them. */
+/**
+ * This many visits may always be in flight. More begin only while the machine has room for them.
+ */
 const ASSURED_VISITS = 128
-/** A crawler whose event loop lags by more is short of CPU. Further visits would time out, and make live nodes look dead. */
+/**
+ * A crawler whose event loop lags by more is short of CPU. Further visits would time out, and make
+ * live nodes look dead.
+ */
 const MAX_LAG_MS = 200
 const POLL_MS = 50
 /** More addresses of one node are ignored, so that a false entry cannot occupy the crawler. */
@@ -142,7 +151,10 @@ export class Crawl implements Observations {
     if (errors.length > 0) throw errors[0]
   }
 
-  /** A visit to a dead address waits for seconds and costs next to nothing, so a fixed number of visits in flight would undercut the rate. */
+  /**
+   * A visit to a dead address waits for seconds and costs next to nothing, so a fixed number of
+   * visits in flight would undercut the rate.
+   */
   #hasRoom(inFlight: number, pollEndsAt: number): boolean {
     if (inFlight < ASSURED_VISITS) return true
     const lagMs = steadyMs() - pollEndsAt

@@ -1,4 +1,5 @@
-// Writes who knows whom as GraphML, which NetworkX, Gephi and igraph read. An edge leads from a node to an entry of its routing table.
+// Writes who knows whom as GraphML, which NetworkX, Gephi and igraph read. An edge leads from a
+// node to an entry of its routing table.
 import { escaped } from '@halley/drawing'
 import type { Census, CountedNode } from './census.ts'
 
@@ -34,7 +35,8 @@ export function* graphOf(census: Census): Generator<string> {
     })
     yield `<node id="${escaped(node.id)}">${data.join('')}</node>\n`
   }
-  // Without the nodes beyond the crawl's limit, the tables that name them would look smaller than they are.
+  // Without the nodes beyond the crawl's limit, the tables that name them would look smaller than
+  // they are.
   const named = new Set(census.values().flatMap(({ answer }) => answer?.neighbors ?? []))
   for (const id of named)
     if (!census.has(id))

@@ -1,5 +1,6 @@
-// Keeps a crawl's observations on disk as they arrive, because a live network cannot be measured again. A journal has a line of JSON for
-// each. While it is open, no other crawler can use its folder.
+// Keeps a crawl's observations on disk as they arrive, because a live network cannot be measured
+// again. A journal has a line of JSON for each. While it is open, no other crawler can use its
+// folder.
 import {
   closeSync,
   createReadStream,
@@ -55,7 +56,10 @@ export class Journal<Line extends object> {
     }
   }
 
-  /** Reads the lines of earlier runs. A last line without its end was torn by a crash, and is removed. */
+  /**
+   * Reads the lines of earlier runs. A last line without its end was torn by a crash, and is
+   * removed.
+   */
   async replay(add: (line: Line) => void): Promise<void> {
     // The unfinished line. Beyond the limit it is only measured, because it is damage.
     let parts: Buffer[] = []

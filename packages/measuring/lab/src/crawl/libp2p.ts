@@ -1,5 +1,6 @@
-// The crawler's protocol (walker.ts) for libp2p networks. Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the
-// crawler to its routing table. The library's own kad-dht is not used here, because it dials every peer that it learns of.
+// The crawler's protocol (walker.ts) for libp2p networks. Queries the nodes of a libp2p kad-dht
+// without joining it, so that no node adds the crawler to its routing table. The library's own
+// kad-dht is not used here, because it dials every peer that it learns of.
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
 import { identify } from '@libp2p/identify'
@@ -20,7 +21,10 @@ export interface KadDhtOptions {
   readonly bootstrap: readonly string[]
   /** The crawler's agent string. */
   readonly agent: string
-  /** The name of the protocol. Default: that of the first node that answers. Of several, the one in which it names most nodes. */
+  /**
+   * The name of the protocol. Default: that of the first node that answers. Of several, the one in
+   * which it names most nodes.
+   */
   readonly protocol?: string | undefined
 }
 
@@ -29,14 +33,20 @@ const TIMEOUT_MS = 10_000
 const BRIEF_DIAL_MS = 3_000
 /** An answer names 20 nodes, each with a few addresses. */
 const ANSWER_BYTES = 262_144
-/** The leading bits of a target that the crawler can choose, by trying keys. They suffice for networks of a million nodes. */
+/**
+ * The leading bits of a target that the crawler can choose, by trying keys. They suffice for
+ * networks of a million nodes.
+ */
 const TARGET_BITS = 20
 /** A DHT's protocol. Its name appears in messages, so it must be printable. */
 const KAD = /^[!-~]{0,100}\/kad\/[!-~]{0,100}$/
 const MAX_PROTOCOLS = 8
 /** Plain TCP, or a name that may stand for it. */
 const DIALABLE = /^\/(?:(?:ip[46]|dns[46]?)\/[^/]+\/tcp\/\d+|dnsaddr\/[^/]+)(?:\/p2p\/\w+)?$/
-/** Another node has answered at an address with an id. The library gives this the same error code as any failed handshake. */
+/**
+ * Another node has answered at an address with an id. The library gives this the same error code as
+ * any failed handshake.
+ */
 const WRONG_PEER = /does not match expected remote identity/
 /** By the code or name of an error. */
 const OUTCOMES: Readonly<Record<string, Failure['outcome']>> = {
@@ -53,7 +63,8 @@ const OUTCOMES: Readonly<Record<string, Failure['outcome']>> = {
 /** @throws HalleyError BAD_MULTIADDR */
 export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promise<Walker> {
   const start = bootstrap.map((address) => ({ id: idIn(address), address }))
-  // Nodes also advertise their private addresses. The crawler must not dial those in its own local network.
+  // Nodes also advertise their private addresses. The crawler must not dial those in its own local
+  // network.
   const scopes = new Set(bootstrap.map((address) => scopeOf(multiaddr(address))))
   if (scopes.has('name')) scopes.add('public')
   const libp2p = await createLibp2p({
@@ -61,7 +72,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    // The crawler has its own timeouts and concurrency. The library's would make a slow node look dead.
+    // The crawler has its own timeouts and concurrency. The library's would make a slow node look
+    // dead.
     connectionManager: {
       reconnectRetries: 0,
       addressDialTimeout: 2 * TIMEOUT_MS,
@@ -84,7 +96,10 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     return DIALABLE.test(parsed.toString()) ? undefined : 'UNSUPPORTED_TRANSPORT'
   }
 
-  /** An IPFS node serves one DHT for the Internet and one for its LAN, and either may be empty or out of range. */
+  /**
+   * An IPFS node serves one DHT for the Internet and one for its LAN, and either may be empty or
+   * out of range.
+   */
   const fullest = async (
     names: readonly string[],
     askIn: (name: string) => Promise<Contact[] | Failure>
@@ -160,7 +175,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
       (signal) => libp2p.services.identify.identify(connection, { signal }),
       'BAD_ANSWER'
     )
-    // A node that does not identify itself has still answered the handshake, and may serve its table.
+    // A node that does not identify itself has still answered the handshake, and may serve its
+    // table.
     const about = 'outcome' in identified ? undefined : identified
     const query = (name: string, key: Uint8Array) => {
       traffic.requests++
@@ -226,8 +242,8 @@ function scopeOf(address: Multiaddr): string {
 }
 
 /**
- * Returns a function that finds a key whose position shares `bits` leading bits with a given one. A position is a hash, so that takes about
- * 2^bits tries, which are kept for later calls.
+ * Returns a function that finds a key whose position shares `bits` leading bits with a given one. A
+ * position is a hash, so that takes about 2^bits tries, which are kept for later calls.
  */
 function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array | undefined {
   const prefixOf = (position: Uint8Array) =>
@@ -249,8 +265,9 @@ function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array |
   }
 }
 
-// The messages are protobuf. A request has two fields: 1, the type, and 2, the key. From a response the crawler reads field 8, the peers.
-// Each peer has field 1, the multihash of its id, and field 2, its binary addresses.
+// The messages are protobuf. A request has two fields: 1, the type, and 2, the key. From a response
+// the crawler reads field 8, the peers. Each peer has field 1, the multihash of its id, and field
+// 2, its binary addresses.
 
 const FIND_NODE = 4
 
@@ -278,7 +295,10 @@ function contactsIn(message: Uint8Array): Contact[] {
   })
 }
 
-/** An address without its id, so that a dial shows who is there now. One that the library cannot parse is given in hexadecimal. */
+/**
+ * An address without its id, so that a dial shows who is there now. One that the library cannot
+ * parse is given in hexadecimal.
+ */
 function readAddress(bytes: Uint8Array, id: string): string {
   try {
     const text = multiaddr(bytes)
@@ -309,7 +329,8 @@ function* fieldsOf(message: Uint8Array): Generator<readonly [field: number, byte
   while (at < message.length) {
     const tag = readNumber()
     const length = readNumber()
-    // The low three bits are the wire type. With 0, the number just read was the field's value. With 2, that many bytes follow.
+    // The low three bits are the wire type. With 0, the number just read was the field's value.
+    // With 2, that many bytes follow.
     if (tag % 8 === 0) continue
     if (tag % 8 !== 2 || at + length > message.length)
       throw new RangeError('a message of kad-dht is damaged')

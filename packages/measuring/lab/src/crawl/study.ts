@@ -1,5 +1,6 @@
-// Runs a single crawl (crawl.ts) and writes it as a result folder. The folder has the same format as an experiment's, so the same reports
-// and tools work on it. It also has the visits and the graph.
+// Runs a single crawl (crawl.ts) and writes it as a result folder. The folder has the same format
+// as an experiment's, so the same reports and tools work on it. It also has the visits and the
+// graph.
 
 import { cpSync, existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -92,7 +93,8 @@ export async function crawlNetwork(
           ? `the crawl ended at its limit of ${limit} nodes; the network has more`
           : !stopEarly.aborted && whyFew(census, walker)
         if (warning) recorder.warn?.(warning)
-        // The manifest and the report are written afterwards, so they name the protocol that was spoken.
+        // The manifest and the report are written afterwards, so they name the protocol that was
+        // spoken.
         settings.protocol = walker.protocol?.() ?? about.protocol
         return { census, first: crawl.visits[0] }
       } finally {
@@ -102,7 +104,10 @@ export async function crawlNetwork(
   )
 }
 
-/** Writes the results of a crawl that was killed, from its visits. @throws LabError RESULTS_INVALID, RESULTS_TAKEN */
+/**
+ * Writes the results of a crawl that was killed, from its visits.
+ * @throws LabError RESULTS_INVALID, RESULTS_TAKEN
+ */
 export async function reportInterrupted(folder: string): Promise<Crawled> {
   if (!isInterrupted(folder)) {
     const why = existsSync(join(folder, MANIFEST)) ? 'has its report already' : 'has no crawl'
@@ -166,7 +171,10 @@ function settingsIn(folder: string): About {
   }
 }
 
-/** The nodes that the visits name. Addresses that were not visited are lost, and so their nodes are unknown. */
+/**
+ * The nodes that the visits name. Addresses that were not visited are lost, and so their nodes are
+ * unknown.
+ */
 function observationsOf(visits: readonly Visit[]): Observations {
   const nodes = new Map<string, FoundNode>()
   const find = (id: string, hops: number) =>

@@ -1,7 +1,9 @@
-// Reads a whole routing table from a node that only answers with the few contacts nearest to a target.
+// Reads a whole routing table from a node that only answers with the few contacts nearest to a
+// target.
 //
-// If the farthest contact of an answer shares d bits with the target, the answer has every contact that shares more. So the reader asks
-// for each bucket, and then for each part of it that the answer has not covered. It needs to know the size of neither buckets nor answers.
+// If the farthest contact of an answer shares d bits with the target, the answer has every contact
+// that shares more. So the reader asks for each bucket, and then for each part of it that the
+// answer has not covered. It needs to know the size of neither buckets nor answers.
 import { sharedPrefixBits } from '@halley/membership'
 import type { Contact, Failure, Link, Walker } from './walker.ts'
 
@@ -32,12 +34,14 @@ export async function readRoutingTable(
     for (const [id, same] of named)
       found.set(id, { id, addresses: same.flatMap(({ addresses }) => addresses) })
     if ('outcome' in answer) return partial(answer)
-    // The only contact of a table is the nearest to every target, and would be followed to its last bit.
+    // The only contact of a table is the nearest to every target, and would be followed to its last
+    // bit.
     if (named.size < 2 && found.size === before) continue
     const shared = [...named.keys()]
       .map((id) => sharedPrefixBits(answer.target, positionOf(id)))
       .sort((a, b) => a - b)
-    // The first answer shows how deep the buckets go. Its median is used, because some programs fill an answer up with far contacts.
+    // The first answer shows how deep the buckets go. Its median is used, because some programs
+    // fill an answer up with far contacts.
     const [from, to = 0] = queries === 0 ? [0, shared[(shared.length - 1) >> 1]] : [bits, shared[0]]
     for (let bit = from; bit <= to; bit++)
       regions.push({ position: flipped(answer.target, bit), bits: bit + 1 })

@@ -1,4 +1,5 @@
-// The parts of a report that count a crawl's nodes and their software. Strangers choose their agent strings, so those are cleaned here.
+// The parts of a report that count a crawl's nodes and their software. Strangers choose their agent
+// strings, so those are cleaned here.
 import { shown } from '../results/metrics.ts'
 import { marked, section, table } from '../results/report.ts'
 import { sum } from '../results/statistics.ts'
@@ -34,7 +35,10 @@ export function softwareSection(agents: Agents, note: string): string {
   return section('Software', all === 0 ? '' : table(['agent', 'nodes', 'share'], rows), note)
 }
 
-/** One line of limited length, without the characters that XML refuses, or that turn the text around it. */
+/**
+ * One line of limited length, without the characters that XML refuses, or that turn the text around
+ * it.
+ */
 export function plainAgent(agent: string, length = MAX_CHARACTERS): string {
   const cut = agent.length > length ? `${agent.slice(0, length)}…` : agent
   return cut.replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}\p{Noncharacter_Code_Point}]/gu, '\uFFFD')

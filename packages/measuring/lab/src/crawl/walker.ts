@@ -1,4 +1,5 @@
-// What the crawler (crawl.ts) needs of a DHT's protocol. libp2p.ts implements it for kad-dht, and the BitTorrent package for Mainline.
+// What the crawler (crawl.ts) needs of a DHT's protocol. libp2p.ts implements it for kad-dht, and
+// the BitTorrent package for Mainline.
 
 /** An entry of a routing table. */
 export interface Contact {
@@ -46,7 +47,10 @@ export interface Link {
   /** Milliseconds until its first reply. */
   readonly ms: number
   readonly agent?: string | undefined
-  /** Asks for the contacts that are nearest to some target that shares at least `bits` leading bits with `position`. */
+  /**
+   * Asks for the contacts that are nearest to some target that shares at least `bits` leading bits
+   * with `position`.
+   */
   nearest(position: Uint8Array, bits: number): Promise<Nearest | (Failure & Partial<Nearest>)>
   close?(): Promise<void>
 }
@@ -71,7 +75,9 @@ export interface Walker extends AsyncDisposable {
   obstacleTo(address: string): Failure['outcome'] | undefined
   /** Whether the process can open more sockets, if each visit needs its own. */
   hasSpareSockets?(): boolean
-  /** @param isBrief gives up sooner if nobody answers, because an earlier visit has waited in full */
+  /**
+   * @param isBrief gives up sooner if nobody answers, because an earlier visit has waited in full
+   */
   open(
     address: string,
     traffic: Traffic,

@@ -1,5 +1,6 @@
-// Parses the YAML of an experiment file, and collects its faults: the mistakes in the file. Nothing here throws. A method that meets a fault records it
-// with its line, and returns undefined, so that one reading reports all faults.
+// Parses the YAML of an experiment file, and collects its faults: the mistakes in the file. Nothing
+// here throws. A method that meets a fault records it with its line, and returns undefined, so that
+// one reading reports all faults.
 import {
   isAlias,
   isCollection,
@@ -50,7 +51,10 @@ export class ExperimentDocument {
   /** What each alias stands for. */
   readonly #targets = new Map<unknown, Node | undefined>()
 
-  /** Returns the entries at the top level. @param sections the names that the error suggests if the file is not a mapping */
+  /**
+   * Returns the entries at the top level.
+   * @param sections the names that the error suggests if the file is not a mapping
+   */
   parse(text: string, sections: readonly string[]): Entry[] | undefined {
     if (text.length > MAX_CHARACTERS) return this.addFault(0, TOO_LONG)
     if (/[\0\uFFFD]/.test(text))
@@ -95,7 +99,8 @@ export class ExperimentDocument {
 
   /**
    * The entries of a mapping. A dotted name, as in `a.b: 1`, stays one entry.
-   * @param what names the mapping, and `allowed` its fields, for the error if the node is not a mapping
+   * @param what names the mapping, and `allowed` its fields, for the error if the node is not a
+   *   mapping
    */
   entries(node: unknown, what: string, allowed: readonly string[], line = 1): Entry[] | undefined {
     const map = this.#resolved(node)
@@ -127,7 +132,9 @@ export class ExperimentDocument {
     return this.entries(value, what, allowed, line) ?? []
   }
 
-  /** The items of a list that must not be empty, each with the name of the list and its own line. */
+  /**
+   * The items of a list that must not be empty, each with the name of the list and its own line.
+   */
   items({ name, value: list, line }: Entry, what: string): Entry[] {
     if (!isSeq(list) || list.items.length === 0)
       return this.addFault(line, `${name} needs ${what}, such as [a, b]`) ?? []

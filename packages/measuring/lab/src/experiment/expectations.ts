@@ -1,4 +1,5 @@
-// The sections `measure` and `expect` of an experiment file: which metrics its runs have, and what these should be.
+// The sections `measure` and `expect` of an experiment file: which metrics its runs have, and what
+// these should be.
 import { defined } from '@halley/model'
 import { isMap, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
@@ -7,7 +8,10 @@ import { joinWithOr, type Outcome, readAny } from './quantities.ts'
 import { BASIS, PUBLISHED } from './settings.ts'
 import { type Scope, selectVariants } from './variants.ts'
 
-/** What a metric should be, averaged over the seeds of a variant. Times are milliseconds, shares are from 0 to 1. */
+/**
+ * What a metric should be, averaged over the seeds of a variant. Times are milliseconds, shares are
+ * from 0 to 1.
+ */
 export interface Expectation {
   /** The name of the metric. */
   readonly metric: string
@@ -60,7 +64,10 @@ export function readMeasure(entry: Entry | undefined, { document, metricFault }:
   })
 }
 
-/** @param hasSource whether the experiment names a source, such as a paper. If so, expectations count as published unless they say otherwise */
+/**
+ * @param hasSource whether the experiment names a source, such as a paper. If so, expectations
+ *   count as published unless they say otherwise
+ */
 export function readExpectations(
   entry: Entry | undefined,
   scope: Scope,
@@ -78,7 +85,10 @@ export function readExpectations(
   )
 }
 
-/** The entries of one expectation. `success above 95 %` is another way to write `success: above 95 %`. */
+/**
+ * The entries of one expectation. `success above 95 %` is another way to write
+ * `success: above 95 %`.
+ */
 function entriesOf({ value, line }: Entry, document: ExperimentDocument): Entry[] | undefined {
   const [, name = '', rest = ''] = /^([^\s<>=]+)\s*=?\s*(.+)$/.exec(scalarText(value) ?? '') ?? []
   if (name !== '') return [{ name, line, value: new Scalar(rest) }]
@@ -141,7 +151,10 @@ function readExpectation(
   }
 }
 
-/** Reads `1.9 within 3 %`, `above 95 %`, `below 2 s` or `between 1 s and 2 s`, also with signs such as ± and ≥. */
+/**
+ * Reads `1.9 within 3 %`, `above 95 %`, `below 2 s` or `between 1 s and 2 s`, also with signs such
+ * as ± and ≥.
+ */
 function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'high'>> {
   const words = text
     .replace(/±|\+\/?-/, ' within ')

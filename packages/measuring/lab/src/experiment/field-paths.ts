@@ -1,4 +1,5 @@
-// Finds fields by their dotted paths, such as `overlay.k`, and suggests the right one when a file names a field that does not exist.
+// Finds fields by their dotted paths, such as `overlay.k`, and suggests the right one when a file
+// names a field that does not exist.
 import { editDistance } from '@halley/model/spelling'
 import { joinWithOr } from './quantities.ts'
 import { FIELDS, type Field, fieldsByPath, PHASE_FIELDS } from './settings.ts'
@@ -31,7 +32,8 @@ export function unknownField(
   sections: readonly string[]
 ): string {
   const path = parent + written
-  // The name may itself be dotted, as in `overlay.alhpa`. If its group exists, only the last part is wrong.
+  // The name may itself be dotted, as in `overlay.alhpa`. If its group exists, only the last part
+  // is wrong.
   const writtenGroup = path.slice(0, path.lastIndexOf('.') + 1)
   const group = childrenOf(fields, writtenGroup).length > 0 ? writtenGroup : parent
   const name = path.slice(group.length)
@@ -55,7 +57,9 @@ export function unknownField(
   return `there is no field '${path}'; ${hint}`
 }
 
-/** The error message for a group of fields that was given a single value, as in `latency: 50 ms`. */
+/**
+ * The error message for a group of fields that was given a single value, as in `latency: 50 ms`.
+ */
 export function valueForGroup(path: string, written: string, fields: Fields): string {
   const fitting = [...fields].filter(
     ([name, field]) =>

@@ -1,5 +1,6 @@
-// Reads the layers of an experiment file. A layer is the fields that one place sets: the top level, a variant, a value of a sweep, or a phase. Each value
-// is checked by itself here. resolve.ts puts the layers on top of each other, and checks how their values fit together.
+// Reads the layers of an experiment file. A layer is the fields that one place sets: the top level,
+// a variant, a value of a sweep, or a phase. Each value is checked by itself here. resolve.ts puts
+// the layers on top of each other, and checks how their values fit together.
 import { dirname, resolve } from 'node:path'
 import { isScalar, isSeq, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
@@ -24,7 +25,10 @@ export class LayerReader {
   /** Fields with invalid values. The fields that depend on them cannot be checked. */
   readonly invalid = new Set<string>()
   readonly #folder: string
-  /** The section `files`: for a path as the experiment writes it, where the file really is. A result folder uses it for its copies. */
+  /**
+   * The section `files`: for a path as the experiment writes it, where the file really is. A result
+   * folder uses it for its copies.
+   */
   readonly #locations = new Map<string, string | undefined>()
 
   /** @param files the section `files`, if there is one */
@@ -35,7 +39,10 @@ export class LayerReader {
       this.#locations.set(entry.written ?? entry.name, document.text(entry))
   }
 
-  /** @param sections further names that are allowed beside the fields, for the hint after a wrong name */
+  /**
+   * @param sections further names that are allowed beside the fields, for the hint after a wrong
+   *   name
+   */
   layer(entries: readonly Entry[], fields: Fields, sections: readonly string[] = []): Layer {
     const { document } = this
     const layer = new Map<string, LayerValue>()

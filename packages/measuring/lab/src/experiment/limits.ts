@@ -1,6 +1,7 @@
-// Checks that an experiment uses only settings that its runner supports. The lab has three runners (../runners.ts). The overlay model can
-// vary almost anything. Whole simulated nodes and real nodes run production code, in which most settings are fixed. An unsupported setting
-// is refused, not ignored.
+// Checks that an experiment uses only settings that its runner supports. The lab has three runners
+// (../runners.ts). The overlay model can vary almost anything. Whole simulated nodes and real nodes
+// run production code, in which most settings are fixed. An unsupported setting is refused, not
+// ignored.
 //
 //   depth      on: sim                            on: local
 //   overlay    the model of routing alone         real kad-dht nodes (REAL_KAD_DHT)
@@ -9,7 +10,9 @@
 // With `on: network`, the lab controls nothing but its objects (IN_A_NETWORK).
 import { FIELDS, fieldsByPath, MAX_STATE_BYTES, type Settings } from './settings.ts'
 
-/** Where runs take place: in virtual time, by real nodes on this machine, or in a running network. */
+/**
+ * Where runs take place: in virtual time, by real nodes on this machine, or in a running network.
+ */
 export type Place = 'sim' | 'local' | 'network'
 
 export interface Unsupported {
@@ -113,7 +116,10 @@ const REAL_KAD_DHT: RunnerSupport = {
 const IN_A_NETWORK =
   /^(?:depth|program|collect|warmup|duration|measured|quorum\..|workload\.(?:objects|payload))$/
 
-/** Whether a field has no effect in a running network. A file may have it for its other places, but must not vary it. */
+/**
+ * Whether a field has no effect in a running network. A file may have it for its other places, but
+ * must not vary it.
+ */
 export function isIgnoredInNetwork(path: string): boolean {
   return !IN_A_NETWORK.test(path)
 }
@@ -193,7 +199,10 @@ const OF_WHOLE_NODES = [...fieldsByPath(FIELDS)].flatMap(([path, { only }]) =>
   only?.[0] === 'depth' ? path.replace(/distribution$/, '') : []
 )
 
-/** The written fields that have no effect at a simulated variant's `depth`. They occur in a file that compares the overlay model with whole nodes. */
+/**
+ * The written fields that have no effect at a simulated variant's `depth`. They occur in a file
+ * that compares the overlay model with whole nodes.
+ */
 export function findIgnored(settings: Settings, written: ReadonlySet<string>): string[] {
   const { depth, overlay } = settings
   const paths =

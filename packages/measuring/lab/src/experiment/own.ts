@@ -1,5 +1,5 @@
-// Checks an experiment against the protocols that users have written for it: each file must load, and declare the parameters and metrics that the
-// experiment uses.
+// Checks an experiment against the protocols that users have written for it: each file must load,
+// and declare the parameters and metrics that the experiment uses.
 import { findProtocol, type LoadedProtocol } from '../protocols/load.ts'
 import type { Parameter } from '../protocols/parameters.ts'
 import { joinWithOr, type Outcome, readAny } from './quantities.ts'

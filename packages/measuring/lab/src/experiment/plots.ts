@@ -1,11 +1,14 @@
-// The sections `plots` and `labels` of an experiment file: which plots its results have, of which variants, and in which words.
-// ../results/figures.ts makes the plots.
+// The sections `plots` and `labels` of an experiment file: which plots its results have, of which
+// variants, and in which words. ../results/figures.ts makes the plots.
 import { isMap, isScalar } from 'yaml'
 import type { Entry } from './document.ts'
 import { joinWithOr } from './quantities.ts'
 import { type Scope, selectVariants } from './variants.ts'
 
-/** The plots that have a name. Any other plot shows one metric against another, or against a swept field. */
+/**
+ * The plots that have a name. Any other plot shows one metric against another, or against a swept
+ * field.
+ */
 export const NAMED_PLOTS = [
   'lifetimes',
   'latency',
@@ -47,7 +50,10 @@ export function isNamedPlot(name: string): name is NamedPlot {
   return NAMED_PLOTS.some((one) => one === name)
 }
 
-/** Whether the name is that of a column of the objects' rows, such as `rows.silent`. With a statistic, it would be a metric. */
+/**
+ * Whether the name is that of a column of the objects' rows, such as `rows.silent`. With a
+ * statistic, it would be a metric.
+ */
 export function isColumn(name: string): boolean {
   return /^rows\../s.test(name) && !OF_A_COLUMN.test(name)
 }

@@ -1,7 +1,11 @@
-// Parses the quantities of an experiment file, with their units: `1000 s`, `30 min`, `5 %`, `20 bytes`, `10 /s`. A number without a unit is
-// refused, because 1000 may be seconds in one paper and milliseconds in the next.
+// Parses the quantities of an experiment file, with their units: `1000 s`, `30 min`, `5 %`,
+// `20 bytes`, `10 /s`. A number without a unit is refused, because 1000 may be seconds in one paper
+// and milliseconds in the next.
 
-/** The parsed value, or a hint at what is wrong. The hint is empty if the list of allowed values, which the caller adds, says enough. */
+/**
+ * The parsed value, or a hint at what is wrong. The hint is empty if the list of allowed values,
+ * which the caller adds, says enough.
+ */
 export type Outcome<T> = { readonly value: T } | { readonly wrong: string }
 
 type Units = Readonly<Record<string, number>>
@@ -64,7 +68,10 @@ export const readSpeed = (written: string): Outcome<number> =>
   read(written, SPEEDS, ['kbit/s', 'Mbit/s', 'MB/s'])
 /** A number that has no unit. */
 export const readNumber = (written: string): Outcome<number> => read(written, {}, [])
-/** A count: `5000`, `10k`. Thousands separators are refused, because `50,000` and `50.000` could be misread as fifty. */
+/**
+ * A count: `5000`, `10k`. Thousands separators are refused, because `50,000` and `50.000` could be
+ * misread as fifty.
+ */
 export function readCount(written: string): Outcome<number> {
   const text = written.trim()
   if (/^\d{1,3}(?:[.,'’ ]\d{3})+$/.test(text))
@@ -75,7 +82,10 @@ export function readCount(written: string): Outcome<number> {
   const value = exact(outcome.value * (COUNTS[unit] ?? 1))
   return Number.isInteger(value) ? { value } : { wrong: '' }
 }
-/** Any of these, in its base unit: metrics are milliseconds, shares from 0 to 1, bytes, or plain numbers. */
+/**
+ * Any of these, in its base unit: metrics are milliseconds, shares from 0 to 1, bytes, or plain
+ * numbers.
+ */
 export const readAny = (written: string): Outcome<number> =>
   read(written, { '': 1, ...TIMES, ...SHARES, ...SIZES, ...RATES }, ['ms', 's', '%', 'bytes', 'kB'])
 

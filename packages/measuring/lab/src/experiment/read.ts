@@ -1,5 +1,5 @@
-// Reads an experiment file: YAML with the fields in settings.ts. All faults are reported together, each with its line, the given value and
-// the allowed ones. The steps are:
+// Reads an experiment file: YAML with the fields in settings.ts. All faults are reported together,
+// each with its line, the given value and the allowed ones. The steps are:
 //
 //   document.ts ──► layers.ts ──► variants.ts ──► resolve.ts ──► expectations.ts, plots.ts
 //   the YAML        the values    the runs        their settings   what to do with the results
@@ -31,7 +31,10 @@ export interface Experiment {
   readonly labels?: Labels
   /** The absolute paths of the files that it names, by their paths as they are written. */
   readonly files?: ReadonlyMap<string, string>
-  /** By variant: the fields that have no effect at its `depth`, in a file that compares the overlay model with whole nodes, or in a running network. */
+  /**
+   * By variant: the fields that have no effect at its `depth`, in a file that compares the overlay
+   * model with whole nodes, or in a running network.
+   */
   readonly ignored?: ReadonlyMap<string, readonly string[]>
   /** By variant: the fields that the file sets, although a trace replaces them. */
   readonly replaced?: ReadonlyMap<string, readonly string[]>

@@ -1,7 +1,9 @@
-// Turns the layers (layers.ts) of an experiment's variant into the settings of its runs. Each field has its default, overridden by the top level of the
-// file, the variant, the sweep and the phase, in that order. Values that do not fit together are reported here.
-// A layer has the values that one of these places sets, by their paths, such as `churn.sessions.mean`, each with its line in the file. A variant's `depth` is
-// `overlay` for a model of routing alone, or `nodes` for whole nodes with their objects. `on` says where the runs take place: simulated, or on this machine.
+// Turns the layers (layers.ts) of an experiment's variant into the settings of its runs. Each field
+// has its default, overridden by the top level of the file, the variant, the sweep and the phase,
+// in that order. Values that do not fit together are reported here. A layer has the values that one
+// of these places sets, by their paths, such as `churn.sessions.mean`, each with its line in the
+// file. A variant's `depth` is `overlay` for a model of routing alone, or `nodes` for whole nodes
+// with their objects. `on` says where the runs take place: simulated, or on this machine.
 import type { ExperimentDocument } from './document.ts'
 import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
 import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'
@@ -33,7 +35,10 @@ export class Resolver {
   readonly #invalid: ReadonlySet<string>
   readonly #protocols: OwnProtocols
   readonly #on: Place
-  /** A value is a fault only if no variant uses it. For each value: its error message so far, or undefined once a variant uses it. */
+  /**
+   * A value is a fault only if no variant uses it. For each value: its error message so far, or
+   * undefined once a variant uses it.
+   */
   readonly #unused = new Map<LayerValue, string | undefined>()
 
   constructor({ document, invalid }: LayerReader, protocols: OwnProtocols, on: Place) {
@@ -70,7 +75,10 @@ export class Resolver {
     return resolved
   }
 
-  /** Variants that differed in an ignored field would label chance as its effect, so they are refused. */
+  /**
+   * Variants that differed in an ignored field would label chance as its effect, so they are
+   * refused.
+   */
   #ignoredInNetwork({ layers: [, ...varied] }: Variant, written: Layer): string[] {
     for (const [path, { line }] of merge(varied))
       if (isIgnoredInNetwork(path))
@@ -116,7 +124,10 @@ export class Resolver {
     return { ...common, phases }
   }
 
-  /** Refuses the written fields that the runner does not support. Whole nodes ignore the values in `modelled` instead. */
+  /**
+   * Refuses the written fields that the runner does not support. Whole nodes ignore the values in
+   * `modelled` instead.
+   */
   #checkSupport(settings: Settings, written: Layer, modelled: ReadonlySet<LayerValue>): void {
     const demanded = [...written].flatMap(([path, given]) =>
       settings.depth === 'nodes' && modelled.has(given) ? [] : path
@@ -125,7 +136,10 @@ export class Resolver {
       this.#document.addFault(written.get(path)?.line ?? 0, text)
   }
 
-  /** Loads the protocol. Its family is the built-in protocol whose fields and defaults it has. The family `Peer` has all fields. */
+  /**
+   * Loads the protocol. Its family is the built-in protocol whose fields and defaults it has. The
+   * family `Peer` has all fields.
+   */
   #protocolOf(layer: Layer): {
     readonly family: string
     readonly parameters: Settings['parameters']
@@ -192,7 +206,10 @@ export class Resolver {
     return nested
   }
 
-  /** Some fields have a meaning only with certain values of another field, such as `overlay.protocol`. */
+  /**
+   * Some fields have a meaning only with certain values of another field, such as
+   * `overlay.protocol`.
+   */
   #whyMeaningless(
     path: string,
     { only }: Field<unknown>,
@@ -232,7 +249,10 @@ export class Resolver {
   }
 }
 
-/** Merges a variant's layers. Measuring objects have other defaults: whole nodes, and no requests but those that collect. */
+/**
+ * Merges a variant's layers. Measuring objects have other defaults: whole nodes, and no requests
+ * but those that collect.
+ */
 function withImplied(layers: readonly Layer[]): Layer {
   const collect = merge(layers).get('collect')
   const implied = new Map<string, LayerValue>(
@@ -273,7 +293,10 @@ function bringsNewNodes({ churn: { sessions, rate, trace, identity }, joins }: P
   return joins > 0 || (identity === 'new' && hasChurn)
 }
 
-/** The values that variants of the overlay model use for how nodes behave. Whole nodes in the same file ignore these instead of refusing them. */
+/**
+ * The values that variants of the overlay model use for how nodes behave. Whole nodes in the same
+ * file ignore these instead of refusing them.
+ */
 function modelledBy(variants: readonly Variant[]): Set<LayerValue> {
   const models = variants
     .map(({ layers }) => withImplied(layers))

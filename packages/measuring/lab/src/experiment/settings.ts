@@ -1,8 +1,10 @@
-// The schema of an experiment file: a table of the fields that describe the network and its workload. The parser's error messages and the
-// list in docs/reference/lab.md come from this table. A run's settings are its values, with defaults filled in and sweeps resolved.
+// The schema of an experiment file: a table of the fields that describe the network and its
+// workload. The parser's error messages and the list in docs/reference/lab.md come from this table.
+// A run's settings are its values, with defaults filled in and sweeps resolved.
 //
-// A `read` returns `{ value }`, or `{ wrong }` with a hint, which is empty if `allowed` says enough. A layer is what one place of the file sets: the top
-// level, a variant, a value of a sweep, or a phase. In `per`, `Peer` stands for a user's protocol that extends no built-in one.
+// A `read` returns `{ value }`, or `{ wrong }` with a hint, which is empty if `allowed` says
+// enough. A layer is what one place of the file sets: the top level, a variant, a value of a sweep,
+// or a phase. In `per`, `Peer` stands for a user's protocol that extends no built-in one.
 import {
   joinWithOr,
   type Outcome,
@@ -50,7 +52,10 @@ function field<T>(
   return { text, allowed, read, show, fallback: { value, ...more }, ...(only && { only }) }
 }
 
-/** A field type for quantities of one kind. A field gives its default (undefined if it is optional), its bounds, and its sentence for the manual. */
+/**
+ * A field type for quantities of one kind. A field gives its default (undefined if it is optional),
+ * its bounds, and its sentence for the manual.
+ */
 function quantity(
   read: (written: string) => Outcome<number>,
   what: string,
@@ -154,7 +159,10 @@ function yesNo(value: boolean, text: string, more?: More<boolean>): Field<boolea
 
 const anyText = (value: string): Outcome<string> => ({ value })
 
-/** What a field for a file allows. The path is relative to the experiment file; the reader makes it absolute. */
+/**
+ * What a field for a file allows. The path is relative to the experiment file; the reader makes it
+ * absolute.
+ */
 export const FILE = 'the path of a file'
 
 function file(text: string, more?: More<string | undefined>): Field<string | undefined> {
@@ -201,7 +209,10 @@ function readCollect(written: string): Outcome<number | 'end'> {
 
 const DISTRIBUTIONS = ['none', 'constant', 'exponential', 'weibull', 'pareto', 'lognormal'] as const
 
-/** The fields of a distribution of times or sizes. Exactly one of mean, median and scale sets its magnitude. */
+/**
+ * The fields of a distribution of times or sizes. Exactly one of mean, median and scale sets its
+ * magnitude.
+ */
 function random(
   path: string,
   what: string,
@@ -238,7 +249,8 @@ export const MAX_STATE_BYTES = 100_000
 
 const OBJECT_BYTES = [1, MAX_BYTES, 'up to 1 MiB'] as const
 
-// Conditions for `only`: the path of a field, and then its values with which the other field applies.
+// Conditions for `only`: the path of a field, and then its values with which the other field
+// applies.
 const NODES = ['depth', 'nodes'] as const
 const XOR = ['overlay.protocol', 'kademlia', 'kad-dht', 'pastry'] as const
 const TABLES = [...XOR, 'chord'] as const
@@ -785,9 +797,15 @@ export interface Settings
   readonly churn: Lacking<ValuesOf<typeof FIELDS.churn>, 'fill' | 'format'>
   /** The round trips between nodes. Stored settings may lack `format`. */
   readonly latency: Lacking<ValuesOf<typeof FIELDS.latency>, 'format'>
-  /** The milliseconds between two collections of the rows of measuring objects, or `end` for a single one. */
+  /**
+   * The milliseconds between two collections of the rows of measuring objects, or `end` for a
+   * single one.
+   */
   readonly collect?: number | 'end' | undefined
-  /** The milliseconds between two rounds in which a simulated node pings its neighbours and compares its copies. */
+  /**
+   * The milliseconds between two rounds in which a simulated node pings its neighbours and compares
+   * its copies.
+   */
   readonly upkeep?: number | undefined
   /** Stored settings may lack `again`. */
   readonly observe: Omit<ValuesOf<typeof FIELDS.observe>, 'again'> & { readonly again?: boolean }
@@ -801,7 +819,10 @@ export interface Settings
   readonly phases: readonly Phase[]
 }
 
-/** Mutually exclusive fields. A layer sets at most one of each group, and overrides the choice of earlier layers. */
+/**
+ * Mutually exclusive fields. A layer sets at most one of each group, and overrides the choice of
+ * earlier layers.
+ */
 export const EXCLUSIVE_FIELDS: readonly (readonly string[])[] = [
   ['workload.every', 'workload.rate', 'workload.lookups'],
   ['churn.sessions.mean', 'churn.sessions.median', 'churn.sessions.scale', 'churn.rate'],

@@ -1,5 +1,6 @@
-// Reads the sections of an experiment file that define its runs: `variants`, `sweep` and `seeds`, and `phases`, which divides each run. A variant is one
-// configuration to compare with the others. A sweep lists several values for a field, and gives one variant for each.
+// Reads the sections of an experiment file that define its runs: `variants`, `sweep` and `seeds`,
+// and `phases`, which divides each run. A variant is one configuration to compare with the others.
+// A sweep lists several values for a field, and gives one variant for each.
 import { isSeq } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
 import { ALL_FIELDS, childrenOf, FIELDS_OF_PHASES, fieldAt, unknownField } from './field-paths.ts'
@@ -32,7 +33,8 @@ export interface Scope {
 }
 
 /**
- * Each named variant with each combination of the swept values. Undefined if there are too many runs.
+ * Each named variant with each combination of the swept values. Undefined if there are too many
+ * runs.
  * @param seeds how often each variant runs, and the line that says so
  */
 export function readVariants(
@@ -84,7 +86,10 @@ export function readVariants(
   return variants.map((one) => ({ ...one, name: one.name || 'all' }))
 }
 
-/** For each swept field, a variant for each of its values. The fields of a group are swept together, as in `quorum: [3/2/2, 3/1/1]`. */
+/**
+ * For each swept field, a variant for each of its values. The fields of a group are swept together,
+ * as in `quorum: [3/2/2, 3/1/1]`.
+ */
 function sweptValues(reader: LayerReader, sweep: Entry): Variant[][] {
   const { document } = reader
   const visit = (entry: Entry, prefix: string): Variant[][] => {
@@ -132,7 +137,10 @@ function shortName(path: string): string {
   return parts.slice(isAlone ? -1 : -2).join('.')
 }
 
-/** The variants whose names have all these words, or all variants without words. If none matches, it reports a fault that ends with `hint`. */
+/**
+ * The variants whose names have all these words, or all variants without words. If none matches, it
+ * reports a fault that ends with `hint`.
+ */
 export function selectVariants(
   { document, variants }: Scope,
   words: string | undefined,

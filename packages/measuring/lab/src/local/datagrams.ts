@@ -1,10 +1,13 @@
-// Gives the datagrams of real Halley nodes the delay and loss of an experiment. As with TCP (distances.ts), the asking end delays both
-// directions, because only it knows both nodes.
+// Gives the datagrams of real Halley nodes the delay and loss of an experiment. As with TCP
+// (distances.ts), the asking end delays both directions, because only it knows both nodes.
 import type { Socket } from 'node:dgram'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Distances } from './distances.ts'
 
-/** A node publishes there each socket with which it asks another (packages/dht/network/src/datagrams/asker.ts). */
+/**
+ * A node publishes there each socket with which it asks another
+ * (packages/dht/network/src/datagrams/asker.ts).
+ */
 const SOCKETS = 'halley.datagram.socket'
 
 /** Applies to all nodes of this process. @returns a function that ends it */
@@ -25,7 +28,8 @@ function delay(socket: Socket, self: string, peer: string, distances: Distances)
   const carry = (from: string, to: string, packet: unknown, arrive: () => void): void => {
     distances.count(from, to, (packet as Uint8Array).length)
     distances.carryDatagram(from, to, () => {
-      // A node that has left, or is behind NAT, is silent. The kernel would report its closed port at once.
+      // A node that has left, or is behind NAT, is silent. The kernel would report its closed port
+      // at once.
       if (!isClosed && distances.online.has(self) && distances.online.get(peer)?.isOpen) arrive()
     })
   }

@@ -1,5 +1,6 @@
-// Tells whether the machine has kept up with its real nodes. The latency emulation (distances.ts) knows when each packet is due, and a busy
-// machine delivers it late. The results then measure the machine instead of the network.
+// Tells whether the machine has kept up with its real nodes. The latency emulation (distances.ts)
+// knows when each packet is due, and a busy machine delivers it late. The results then measure the
+// machine instead of the network.
 
 /** Sums over packets. */
 export interface Delays {
@@ -12,7 +13,10 @@ export interface Delays {
 
 export const NO_DELAYS: Delays = { packets: 0, delayMs: 0, lateMs: 0 }
 
-/** The machine may add this share to the delays, or this much to each packet: timers are never exact. */
+/**
+ * The machine may add this share to the delays, or this much to each packet: timers are never
+ * exact.
+ */
 const TOLERATED = { share: 0.1, ms: 3 }
 
 export function sumOf(all: readonly Delays[]): Delays {

@@ -1,4 +1,5 @@
-// Says why a run on real local nodes may differ from the simulation of the same file. Only the reasons that apply to its settings are given.
+// Says why a run on real local nodes may differ from the simulation of the same file. Only the
+// reasons that apply to its settings are given.
 import { BUCKET_SIZE } from '@halley/membership'
 import { showDuration } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'

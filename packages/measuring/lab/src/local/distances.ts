@@ -1,7 +1,10 @@
-// Emulates wide-area latency for experiments with real nodes on one machine (run.ts), by delaying their TCP traffic (datagrams.ts has UDP). A node that has left
-// without notice goes silent, like a machine without power. Otherwise the kernel would close its connections, and its peers would notice at once.
+// Emulates wide-area latency for experiments with real nodes on one machine (run.ts), by delaying
+// their TCP traffic (datagrams.ts has UDP). A node that has left without notice goes silent, like a
+// machine without power. Otherwise the kernel would close its connections, and its peers would
+// notice at once.
 //
-// The dialling end delays both directions, because only it knows both nodes. A test measures the resulting round-trip times.
+// The dialling end delays both directions, because only it knows both nodes. A test measures the
+// resulting round-trip times.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
@@ -27,7 +30,10 @@ export interface Traffic {
   readonly received: number
 }
 
-/** What the emulation of one process knows about the nodes of all processes, and what it has counted. Nodes are identified by peer id. */
+/**
+ * What the emulation of one process knows about the nodes of all processes, and what it has
+ * counted. Nodes are identified by peer id.
+ */
 export class Distances {
   readonly online = new Map<string, OnlineNode>()
   /** The node that listens on each port, once that is known. */
@@ -122,7 +128,8 @@ export function delayedTcp(distances: Distances): Tcp {
         await setTimeout(there() + back(), undefined, { signal })
         return options.upgrader.upgradeOutbound(connection, upgrade)
       }
-      // libp2p does not expose the socket. `dial` creates it synchronously, so the one that is published meanwhile is its own.
+      // libp2p does not expose the socket. `dial` creates it synchronously, so the one that is
+      // published meanwhile is its own.
       subscribe(NEW_SOCKETS, take)
       const dialled = dial(address, { ...options, upgrader: { upgradeOutbound } as Upgrader })
       unsubscribe(NEW_SOCKETS, take)
@@ -132,7 +139,10 @@ export function delayedTcp(distances: Distances): Tcp {
   }
 }
 
-/** Patches the socket so that its traffic is delayed in both directions. @returns a function for each direction's delay */
+/**
+ * Patches the socket so that its traffic is delayed in both directions.
+ * @returns a function for each direction's delay
+ */
 function delay(socket: Socket, self: string, peer: () => string | undefined, distances: Distances) {
   const incarnations = new Map<string, number | undefined>()
   const isGone = (node: string | undefined): boolean => {
@@ -174,7 +184,10 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   return ways
 }
 
-/** One direction of a connection. Returns a function that carries a packet: it calls `arrive` after the delay, and preserves order. */
+/**
+ * One direction of a connection. Returns a function that carries a packet: it calls `arrive` after
+ * the delay, and preserves order.
+ */
 function delayLine(nextDelayMs: () => number, isSilent: () => boolean, distances: Distances) {
   /** Oldest first. */
   const inFlight: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] =

@@ -1,5 +1,5 @@
-// Starts a real Halley node for an experiment on this machine, with its database in the run's folder, and adapts it to the lab's interface
-// (node.ts).
+// Starts a real Halley node for an experiment on this machine, with its database in the run's
+// folder, and adapts it to the lab's interface (node.ts).
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -16,14 +16,20 @@ import type { Outcome, RealNode, Request } from './node.ts'
 
 const PEER_ID = /^12D3KooW\w{44}$/
 
-/** The options that make it the same kind of network as in a simulation (../nodes/run.ts). Nodes on loopback are otherwise private. */
+/**
+ * The options that make it the same kind of network as in a simulation (../nodes/run.ts). Nodes on
+ * loopback are otherwise private.
+ */
 export function networkOf({ overlay }: Settings) {
   return overlay.protocol === 'ring'
     ? { placement: 'ring' as const }
     : { placement: 'xor' as const, [OPEN_ON_LOOPBACK]: true }
 }
 
-/** @param isHidden whether the node is behind NAT: it listens nowhere, so others reach it through relays */
+/**
+ * @param isHidden whether the node is behind NAT: it listens nowhere, so others reach it through
+ *   relays
+ */
 export async function startHalley(
   privateKey: PrivateKey,
   settings: Settings,

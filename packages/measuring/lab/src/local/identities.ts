@@ -1,5 +1,5 @@
-// In an experiment with real nodes (run.ts), derives each node's peer id from the seed and the node's number, so that every process of a
-// run knows all of them.
+// In an experiment with real nodes (run.ts), derives each node's peer id from the seed and the
+// node's number, so that every process of a run knows all of them.
 import { hash } from 'node:crypto'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'

@@ -1,5 +1,5 @@
-// Starts a plain js-libp2p kad-dht node, without Halley on top, and adapts it to the lab's interface (node.ts). Experiments use it as a
-// baseline.
+// Starts a plain js-libp2p kad-dht node, without Halley on top, and adapts it to the lab's
+// interface (node.ts). Experiments use it as a baseline.
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
 import { identify } from '@libp2p/identify'
@@ -16,11 +16,20 @@ import { positionOf } from './identities.ts'
 import type { Outcome, RealNode, Step } from './node.ts'
 
 const PROTOCOL = '/halley/lab/kad/1.0.0'
-/** All nodes are on one machine, so each gets all connections from the same address, and may get many at once. */
+/**
+ * All nodes are on one machine, so each gets all connections from the same address, and may get
+ * many at once.
+ */
 const CONNECTIONS = 10_000
-/** The ping interval of idle connections. libp2p's default of 10 s would use most of the machine's CPU. */
+/**
+ * The ping interval of idle connections. libp2p's default of 10 s would use most of the machine's
+ * CPU.
+ */
 const TEST_EVERY_MS = 60_000
-/** kad-dht holds back queries until its first self-query has run. Queries with this option start at once. */
+/**
+ * kad-dht holds back queries until its first self-query has run. Queries with this option start at
+ * once.
+ */
 const START_IMMEDIATELY = { isSelfQuery: true }
 /** The longest delay that a timer supports. */
 const NEVER_MS = 2 ** 31 - 1

@@ -1,4 +1,5 @@
-// The lab's interface to a real node, which Halley (halley.ts) and plain kad-dht (kad-dht.ts) both implement.
+// The lab's interface to a real node, which Halley (halley.ts) and plain kad-dht (kad-dht.ts) both
+// implement.
 import type { Value } from '@halley/model'
 
 /** The result of one RPC of a lookup. Steps are listed in the order of their replies. */
@@ -31,7 +32,10 @@ export interface Outcome {
 }
 
 export type Request =
-  /** Looks up the nodes nearest to a key. It ends when one of `until` has answered; if `until` is empty, it runs to completion. */
+  /**
+   * Looks up the nodes nearest to a key. It ends when one of `until` has answered; if `until` is
+   * empty, it runs to completion.
+   */
   | { readonly kind: 'lookup'; readonly key: Uint8Array; readonly until: readonly string[] }
   | {
       readonly kind: 'get'

@@ -1,5 +1,5 @@
-// A child process that hosts some of the real nodes of an experiment. The runner calls the functions below over IPC (processes.ts). The
-// process exits when the runner disconnects.
+// A child process that hosts some of the real nodes of an experiment. The runner calls the
+// functions below over IPC (processes.ts). The process exits when the runner disconnects.
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { PrivateKey } from '@libp2p/interface'
@@ -38,7 +38,11 @@ let seed = 0
 let distances: Distances
 
 const functions = {
-  /** Sets up the process and its latency emulation. @param drawn the run's seed @param where the folder for databases */
+  /**
+   * Sets up the process and its latency emulation.
+   * @param drawn the run's seed
+   * @param where the folder for databases
+   */
   begin: async (chosen: Settings, drawn: number, where: string): Promise<void> => {
     settings = chosen
     folder = where
@@ -63,7 +67,10 @@ const functions = {
   addLatency: async (): Promise<void> => {
     distances.hasLatency = true
   },
-  /** Starts a node, and joins through its contacts. Returns its addresses, or undefined if no contact answered. */
+  /**
+   * Starts a node, and joins through its contacts. Returns its addresses, or undefined if no
+   * contact answered.
+   */
   start: async (
     number: number,
     contacts: readonly string[],
@@ -82,14 +89,20 @@ const functions = {
     }
   },
   refreshTable: (number: number): Promise<void> => nodeOf(number).refreshTable(),
-  /** Does not wait for the shutdown: peers of a departed node hear nothing, so its connections do not close cleanly. */
+  /**
+   * Does not wait for the shutdown: peers of a departed node hear nothing, so its connections do
+   * not close cleanly.
+   */
   stop: async (number: number): Promise<void> => {
     const node = nodeOf(number)
     nodes.delete(number)
     const stopped = node.stop().catch(() => {})
     stopping.set(number, stopped)
   },
-  /** Shuts a node down while its peers still hear it. @param isLost whether it does not come back */
+  /**
+   * Shuts a node down while its peers still hear it.
+   * @param isLost whether it does not come back
+   */
   stopGracefully: async (number: number, isLost: boolean): Promise<void> => {
     const node = nodeOf(number)
     nodes.delete(number)
@@ -167,6 +180,7 @@ process.on('message', async ({ id, name, args }: Call) => {
     process.send?.({ id, error: (error as Error).stack ?? String(error) } satisfies Answer)
   }
 })
-// Ctrl-C reaches all processes of a terminal. Ignore it, because the runner decides when this process exits.
+// Ctrl-C reaches all processes of a terminal. Ignore it, because the runner decides when this
+// process exits.
 process.on('SIGINT', () => {})
 process.on('disconnect', () => process.exit(0))

@@ -1,4 +1,5 @@
-// Starts the child processes that host the real nodes (process.ts), and calls their functions over IPC.
+// Starts the child processes that host the real nodes (process.ts), and calls their functions over
+// IPC.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import type { Answer, Call, Functions } from './process.ts'

@@ -1,8 +1,11 @@
-// Runs an experiment with real nodes on this machine: a few processes with many nodes each, in real time, with emulated latency. It follows
-// the same schedule of joins, leaves and requests as a simulated run (../script.ts). docs/more/lab.md lists the limitations.
-// With `depth: nodes` they are Halley nodes, which get and put objects (`#request`). With `depth: overlay` they are libp2p's kad-dht, whose lookups are judged
-// here (`#lookUp`). The script names a node by a number, and the network by its peer id. `#processes.of` calls the process that has the node, and `all` every
-// process. `#users` has what the clients have seen of each object, for the contexts of puts and for finding stale reads.
+// Runs an experiment with real nodes on this machine: a few processes with many nodes each, in real
+// time, with emulated latency. It follows the same schedule of joins, leaves and requests as a
+// simulated run (../script.ts). docs/more/lab.md lists the limitations. With `depth: nodes` they
+// are Halley nodes, which get and put objects (`#request`). With `depth: overlay` they are libp2p's
+// kad-dht, whose lookups are judged here (`#lookUp`). The script names a node by a number, and the
+// network by its peer id. `#processes.of` calls the process that has the node, and `all` every
+// process. `#users` has what the clients have seen of each object, for the contexts of puts and for
+// finding stale reads.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -116,9 +119,11 @@ class Run {
   }
 
   /**
-   * Joins the initial nodes. Each then looks up its own id again, to find neighbours that joined later.
+   * Joins the initial nodes. Each then looks up its own id again, to find neighbours that joined
+   * later.
    *
-   * A join keeps a core busy, so only one node for each process joins at a time. More would exceed each other's timeouts, and the redials would add to the load.
+   * A join keeps a core busy, so only one node for each process joins at a time. More would exceed
+   * each other's timeouts, and the redials would add to the load.
    */
   async #begin(): Promise<void> {
     const [founder, ...others] = this.#script.joinOrder
@@ -304,7 +309,10 @@ class Run {
     })
   }
 
-  /** Looks up a key, or the holders of an object. The "aims" are the nodes that the lookup should find, by the runner's global knowledge. */
+  /**
+   * Looks up a key, or the holders of an object. The "aims" are the nodes that the lookup should
+   * find, by the runner's global knowledge.
+   */
   async #lookUp(requester: Online, act: ScriptStep & { type: 'ask' }): Promise<Result | undefined> {
     const { overlay } = this.#settings
     const { workload } = this.#phase
@@ -322,7 +330,8 @@ class Run {
       return holders === undefined ? near : near.filter(({ id }) => holders.has(id))
     }
     const aims = aimsNow(workload.success === 'nearest' ? 1 : overlay.replicas)
-    // With `isForOne`, the lookup ends at the first aim that answers. Otherwise it is judged by the aims at its end, after any churn.
+    // With `isForOne`, the lookup ends at the first aim that answers. Otherwise it is judged by the
+    // aims at its end, after any churn.
     const isForOne = overlay.end === 'reached' && workload.success !== 'all'
     const isAimItself = aims.includes(requester)
     const until = isForOne ? aims.map(({ id }) => id) : []

@@ -1,5 +1,6 @@
-// Runs handlers for experiments with whole simulated nodes (run.ts). An experiment may give its objects code, called its program. That code
-// runs in the real sandbox, while virtual time is paused. The sandbox is loaded only if there is a program.
+// Runs handlers for experiments with whole simulated nodes (run.ts). An experiment may give its
+// objects code, called its program. That code runs in the real sandbox, while virtual time is
+// paused. The sandbox is loaded only if there is a program.
 import { addressOf, type Handle } from '@halley/simulator'
 import type { Collector } from '../objects/collector.ts'
 import { readProgram } from '../objects/program.ts'
@@ -32,7 +33,10 @@ export async function startPrograms(path: string, collector: Collector) {
     get isAsked() {
       return asked.length > 0
     },
-    /** Runs all pending handlers, and delivers their results in call order, so that runs are deterministic. */
+    /**
+     * Runs all pending handlers, and delivers their results in call order, so that runs are
+     * deterministic.
+     */
     run: async () => {
       const running = asked.splice(0).map(async ([id, invocation, yielded]) => {
         const node = { id, address: addressOf(Number(id.slice(1))), logs }

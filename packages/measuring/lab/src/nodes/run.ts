@@ -1,5 +1,6 @@
-// Runs an experiment with whole simulated nodes: the production code, in virtual time (packages/measuring/simulator). Handlers run in the real
-// sandbox. The runner plays the schedule of ../script.ts, observes the nodes' messages, and reports a row for each request and node
+// Runs an experiment with whole simulated nodes: the production code, in virtual time
+// (packages/measuring/simulator). Handlers run in the real sandbox. The runner plays the schedule
+// of ../script.ts, observes the nodes' messages, and reports a row for each request and node
 // (../rows.ts). docs/more/lab.md lists the limitations.
 import { setImmediate } from 'node:timers/promises'
 import { MEMBERSHIP_DEFAULTS, Ring } from '@halley/membership'
@@ -47,7 +48,9 @@ import { HANDOVER_MS, Script, type ScriptStep } from '../script.ts'
 import { contentOf, payloadOf, Users } from '../users.ts'
 import { type Programs, startPrograms } from './programs.ts'
 
-/** How long the network settles after the nodes have joined, and again after the objects are stored. */
+/**
+ * How long the network settles after the nodes have joined, and again after the objects are stored.
+ */
 const SETTLE_MS = 60_000
 const JOIN_EVERY_MS = 1
 const STORE_EVERY_MS = 10
@@ -58,8 +61,9 @@ const STEP_MS = 1_000
 /** `refreshMs` of packages/dht/network: how long real nodes cache the result of a lookup. */
 const REFRESH_MS = 60_000
 /**
- * Nodes that leave without notice go silent, like a machine without power. Real nodes detect that by an unanswered ping: they send one on each connection
- * every 30 s, and wait for 5 s (`heartbeatMs` and `dialTimeoutMs` of packages/dht/network). They forget the node a minute later.
+ * Nodes that leave without notice go silent, like a machine without power. Real nodes detect that
+ * by an unanswered ping: they send one on each connection every 30 s, and wait for 5 s
+ * (`heartbeatMs` and `dialTimeoutMs` of packages/dht/network). They forget the node a minute later.
  */
 const SILENT = {
   told: 1,
@@ -277,7 +281,10 @@ class Run {
     this.#beganAt = agenda.now
   }
 
-  /** Advances virtual time. It is paused while handlers run, so that results do not depend on the machine's speed. */
+  /**
+   * Advances virtual time. It is paused while handlers run, so that results do not depend on the
+   * machine's speed.
+   */
   async #advanceTime(until: number): Promise<void> {
     const { agenda } = this.#world
     const programs = this.#programs
@@ -315,7 +322,10 @@ class Run {
     }
   }
 
-  /** Whether the node differs from the others (the setting `odd`). Odd nodes are evenly spaced, and the first node is never one. */
+  /**
+   * Whether the node differs from the others (the setting `odd`). Odd nodes are evenly spaced, and
+   * the first node is never one.
+   */
   #isOdd(node: number): boolean {
     const share = this.#settings.odd?.share ?? 0
     return Math.floor((node + 1) * share) > Math.floor(node * share)
@@ -340,7 +350,10 @@ class Run {
     world.agenda.after(HANDOVER_MS, () => world.crash(name, true))
   }
 
-  /** How long a message waits for its connection. A node is connected to its contacts, and stays connected to other nodes. */
+  /**
+   * How long a message waits for its connection. A node is connected to its contacts, and stays
+   * connected to other nodes.
+   */
   #connecting(from: NodeId, to: NodeId, roundTrip: number): number {
     const { handshake } = this.#settings.overlay
     if (handshake === 0 || this.#dialled.get(to)?.has(from)) return 0
@@ -516,7 +529,8 @@ class Run {
     )
     const coordinator = response?.ok ? response.coordinator : nameOf(from)
     const reached = new Set([...asked, coordinator])
-    // A get needs R copies. A put writes N; with overlay placement they are at the nodes nearest to the key.
+    // A get needs R copies. A put writes N; with overlay placement they are at the nodes nearest to
+    // the key.
     const isRing = this.#settings.overlay.protocol === 'ring'
     const right = kind === 'get' || isRing ? holders : this.#nearest(key, n)
     const wanted = Math.min(right.length, kind === 'get' ? r : n)
@@ -557,7 +571,10 @@ class Run {
     })
   }
 
-  /** Whether an acknowledged put is on no disk. The disk of an offline node that may come back counts. */
+  /**
+   * Whether an acknowledged put is on no disk. The disk of an offline node that may come back
+   * counts.
+   */
   #isLost(key: string): boolean {
     const hosts = [...(this.#holders.get(key) ?? [])].map((node) => this.#world.host(node))
     const contexts = hosts.flatMap(({ gone, disk }) =>

@@ -1,9 +1,10 @@
-// Gathers what the objects of one run have measured, and why their handlers have failed. Simulated nodes, real local ones and a running
-// network all report here.
+// Gathers what the objects of one run have measured, and why their handlers have failed. Simulated
+// nodes, real local ones and a running network all report here.
 //
-// A collection gets every object. If the answer is a list, each item is a row, and counts as often as it occurs in any one answer. So later
-// collections, retries and concurrent versions repeat no row, and the object needs no cursor. Any other answer is one row of that collection.
-// Each sibling of an object answers for itself, and equal answers count once.
+// A collection gets every object. If the answer is a list, each item is a row, and counts as often
+// as it occurs in any one answer. So later collections, retries and concurrent versions repeat no
+// row, and the object needs no cursor. Any other answer is one row of that collection. Each sibling
+// of an object answers for itself, and equal answers count once.
 import { setTimeout } from 'node:timers/promises'
 import { eachOf } from '@halley/clock'
 import { CountMap, isPlainObject, toJson, type Value } from '@halley/model'
@@ -53,7 +54,9 @@ export const READING = { tries: 3, pauseMs: 2_000 }
 /** Requests in flight to real nodes. */
 export const AT_ONCE = 8
 
-/** When rows are collected: at the interval of the setting `collect`, and at the end of each phase. */
+/**
+ * When rows are collected: at the interval of the setting `collect`, and at the end of each phase.
+ */
 export function* collectionsOf({ collect, phases }: Settings): Generator<Collection> {
   if (collect === undefined) return
   let from = 0

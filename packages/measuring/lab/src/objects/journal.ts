@@ -1,6 +1,8 @@
-// The journal of a run in a live network, which cannot be measured again. Each observation is appended as a line of JSON when it has arrived.
+// The journal of a run in a live network, which cannot be measured again. Each observation is
+// appended as a line of JSON when it has arrived.
 //
-//   observations/ID.open.jsonl   The run is under way, or was cut off. The same command continues it.
+//   observations/ID.open.jsonl   The run is under way, or was cut off. The same command continues
+//                                it.
 //   observations/BEGAN.jsonl     Its results are written. The lab never deletes this file.
 import {
   appendFileSync,
@@ -46,7 +48,10 @@ export class Journal {
     this.#path = join(this.#folder, `${id}.open.jsonl`)
   }
 
-  /** The entries of a run that was cut off. A last line that a crash or a full disk has torn is removed. */
+  /**
+   * The entries of a run that was cut off. A last line that a crash or a full disk has torn is
+   * removed.
+   */
   *recover(): Generator<Entry> {
     if (!existsSync(this.#path)) return
     // The journal grows for as long as the run lasts, so only a window of it is in memory.

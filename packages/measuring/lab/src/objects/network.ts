@@ -1,8 +1,10 @@
-// Runs measuring objects in a network that is already running: puts them under new keys, collects their rows, and deletes them. Each node
-// logs only the handlers that it has run, so the failures are complete only if the user has named every node.
+// Runs measuring objects in a network that is already running: puts them under new keys, collects
+// their rows, and deletes them. Each node logs only the handlers that it has run, so the failures
+// are complete only if the user has named every node.
 //
-// Observations go to a journal (journal.ts) as they arrive. A run that is stopped ends early, with partial results. One that is killed,
-// cannot write or has lost its nodes, leaves its objects at work, and the same command continues it.
+// Observations go to a journal (journal.ts) as they arrive. A run that is stopped ends early, with
+// partial results. One that is killed, cannot write or has lost its nodes, leaves its objects at
+// work, and the same command continues it.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { eachOf, steadyMs, wallMs } from '@halley/clock'
@@ -150,7 +152,10 @@ class Run {
     }
   }
 
-  /** A run that continues collects at once, and so does one that is stopped, because its objects are about to be deleted. */
+  /**
+   * A run that continues collects at once, and so does one that is stopped, because its objects are
+   * about to be deleted.
+   */
   async #measure(began: string, isContinued: boolean): Promise<void> {
     const skippedMs = isContinued ? Math.max(0, wallMs() - Date.parse(began)) : 0
     const zero = steadyMs() - skippedMs

@@ -1,4 +1,5 @@
-// Reads an experiment's program, the code of its objects, as `halley put --code` does. The compiler is loaded only if there is one.
+// Reads an experiment's program, the code of its objects, as `halley put --code` does. The compiler
+// is loaded only if there is one.
 import { readWhole } from '@halley/clock/files'
 import type { Value } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
@@ -18,7 +19,10 @@ export async function portableProgram(path: string): Promise<Uint8Array> {
   return hasImports ? Buffer.from(code) : file
 }
 
-/** What a put adds to a program's state. A measuring object gets no padding, which would overwrite a field of its own. */
+/**
+ * What a put adds to a program's state. A measuring object gets no padding, which would overwrite a
+ * field of its own.
+ */
 export function paddingOf({ collect }: Settings, bytes: number): Value {
   return collect === undefined ? { data: new Uint8Array(bytes) } : {}
 }

@@ -1,5 +1,5 @@
-// Churn models for experiments: how long a node stays online (a session) and offline (an absence). The lengths are drawn from a
-// distribution here, or read from a trace (trace.ts).
+// Churn models for experiments: how long a node stays online (a session) and offline (an absence).
+// The lengths are drawn from a distribution here, or read from a trace (trace.ts).
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { exponential, normal } from './latency.ts'
@@ -13,8 +13,8 @@ export interface Draw {
   /** Infinite for a sufficiently heavy tail. */
   readonly mean: number
   /**
-   * Draws the length of the period into which a random moment falls. Long periods are more likely, in
-   * proportion to their length. Needs a finite mean.
+   * Draws the length of the period into which a random moment falls. Long periods are more likely,
+   * in proportion to their length. Needs a finite mean.
    */
   lengthBiased(prng: Prng): number
 }
@@ -33,8 +33,8 @@ export interface Churn {
 export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng): Churn {
   const { session, absence } = drawsOf(churn, nodes)
   const isSteady = churn.start === 'steady' && hasSteadyState(churn, nodes)
-  // In a steady state, the start is at a random place in a period that it has hit by chance. What is left
-  // is the residual lifetime of renewal theory.
+  // In a steady state, the start is at a random place in a period that it has hit by chance. What
+  // is left is the residual lifetime of renewal theory.
   const first = (draw: Draw) =>
     isSteady ? (1 - prng.next()) * draw.lengthBiased(prng) : draw(prng)
   return {
@@ -57,7 +57,9 @@ export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng)
   }
 }
 
-/** If sessions or absences have no finite mean, churn slows down forever, and `steady` starts fresh. */
+/**
+ * If sessions or absences have no finite mean, churn slows down forever, and `steady` starts fresh.
+ */
 export function hasSteadyState(churn: Settings['churn'], nodes: number): boolean {
   const { session, absence } = drawsOf(churn, nodes)
   return session === undefined || Number.isFinite(session.mean + (absence?.mean ?? 0))
@@ -128,7 +130,9 @@ const STANDARD: Record<
   })
 }
 
-/** Draws from a gamma distribution with a shape of at least 1, by the method of Marsaglia and Tsang. */
+/**
+ * Draws from a gamma distribution with a shape of at least 1, by the method of Marsaglia and Tsang.
+ */
 function drawGamma(shape: number, prng: Prng): number {
   const d = shape - 1 / 3
   for (;;) {

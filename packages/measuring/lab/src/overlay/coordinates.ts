@@ -1,5 +1,6 @@
-// Round-trip time estimates for the overlay simulation, with which nodes can prefer nearby contacts. Each node learns Vivaldi network
-// coordinates from the replies that it gets, using the same code as Halley's nodes.
+// Round-trip time estimates for the overlay simulation, with which nodes can prefer nearby
+// contacts. Each node learns Vivaldi network coordinates from the replies that it gets, using the
+// same code as Halley's nodes.
 import { Coordinates } from '@halley/membership'
 import { distance, type Prng } from '@halley/model'
 import type { Host } from './host.ts'
@@ -27,7 +28,10 @@ export class Estimates {
     this.#vivaldi[node]?.sample((this.#vivaldi[to] as Coordinates).own, ms)
   }
 
-  /** The milliseconds that a round trip is expected to take. Infinity if one of the nodes has measured nothing yet. */
+  /**
+   * The milliseconds that a round trip is expected to take. Infinity if one of the nodes has
+   * measured nothing yet.
+   */
   roundTrip(from: number, to: number): number {
     const [one, other] = [this.#vivaldi[from] as Coordinates, this.#vivaldi[to] as Coordinates]
     return one.samples > 0 && other.samples > 0
@@ -35,7 +39,10 @@ export class Estimates {
       : Number.POSITIVE_INFINITY
   }
 
-  /** The median relative error of a node's estimates, over a sample of other nodes. Undefined if it has no estimates. */
+  /**
+   * The median relative error of a node's estimates, over a sample of other nodes. Undefined if it
+   * has no estimates.
+   */
   errorOf(node: number, others: readonly Host[], truth: Latency): number | undefined {
     const step = Math.max(1, others.length / COMPARED)
     const errors: number[] = []

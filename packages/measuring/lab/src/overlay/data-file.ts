@@ -1,5 +1,6 @@
-// What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet): they may lack
-// a header, have comments and be separated by spaces, and their numbers are times with a unit.
+// What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet):
+// they may lack a header, have comments and be separated by spaces, and their numbers are times
+// with a unit.
 import { readTime } from '../experiment/quantities.ts'
 import { parseDate } from '../spreadsheet/dates.ts'
 import { plainNumber } from '../spreadsheet/numbers.ts'
@@ -42,12 +43,17 @@ export interface Shape {
   isRow(cells: Cells): boolean
   /** What to write, if no line is either. */
   readonly advice: string
-  /** Checks the limits of a table that begins so. The result checks each row as it is read. Both throw TableError. */
+  /**
+   * Checks the limits of a table that begins so. The result checks each row as it is read. Both
+   * throw TableError.
+   */
   limit(start: Start): (row: Row) => void
 }
 
 export interface DataTable {
-  /** A header need not fit the shape: any line of text counts that is as wide as the rows below it. */
+  /**
+   * A header need not fit the shape: any line of text counts that is as wide as the rows below it.
+   */
   readonly start: Start
   /** The lines above it. */
   readonly titles: readonly string[]
@@ -65,7 +71,10 @@ const FORMULA_ERROR = /^#(?:\S+[!?]|\p{Lu}\/\p{Lu}|NV)$/u
 const SUMMARY = /^(?:(?:grand )?totals?|sum|average|mean|median):?$/i
 /** A number, and perhaps a unit. */
 const QUANTITY = /^([^:\p{L}]*\d(?:[eE][-+]?\d+)?) ?(\p{L}*)$/u
-/** Finds the unit in `Times (s)`, `in seconds` and `rtt_s`, but not in `host(s)` or `every 5 seconds`. */
+/**
+ * Finds the unit in `Times (s)`, `in seconds` and `rtt_s`, but not in `host(s)` or
+ * `every 5 seconds`.
+ */
 const UNIT_IN_TITLE =
   /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?|times?)\W{1,3})\p{L}+/giu
 
@@ -106,7 +115,10 @@ function hasNumber({ cells }: Row): boolean {
   return cells.slice(1).some((cell) => /^\d/.test(cell))
 }
 
-/** Two stray quotes, such as ditto marks, make one cell of the rows between them. @throws TableError */
+/**
+ * Two stray quotes, such as ditto marks, make one cell of the rows between them.
+ * @throws TableError
+ */
 function checkQuotes({ line, cells }: Row, start: Start): void {
   if (
     cells.some(
@@ -163,7 +175,10 @@ export interface Named {
   readonly unitMs?: number | undefined
 }
 
-/** The columns with one of these names, whatever their letter case and punctuation. A unit may follow. */
+/**
+ * The columns with one of these names, whatever their letter case and punctuation. A unit may
+ * follow.
+ */
 export function columnsNamed(header: Cells, names: readonly string[]): Named[] {
   return header.map(lettersOf).flatMap((cell, at) => {
     const name = names.map(lettersOf).find((one) => cell.startsWith(one))
@@ -226,7 +241,8 @@ export function isQuantity(cell = ''): boolean {
 }
 
 /**
- * A function that reads a number into milliseconds, or throws CellError. A cell's own unit precedes `unitMs`.
+ * A function that reads a number into milliseconds, or throws CellError. A cell's own unit precedes
+ * `unitMs`.
  * @param cells all that it will be given. They show the decimal mark
  */
 export function timeReader({ start }: DataTable, cells: IteratorObject<string>) {

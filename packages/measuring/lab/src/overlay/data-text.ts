@@ -1,5 +1,6 @@
-// Turns one of the lab's data files into text, and its errors into messages that name the file. A file may
-// be gzipped. data-file.ts reads a table from the text, and the published formats read its lines.
+// Turns one of the lab's data files into text, and its errors into messages that name the file. A
+// file may be gzipped. data-file.ts reads a table from the text, and the published formats read its
+// lines.
 import { gunzipSync } from 'node:zlib'
 import { readWholeSync } from '@halley/clock/files'
 import { decodeText, NOT_UTF8 } from '@halley/model'
@@ -8,7 +9,10 @@ import { HEAD_LINES, headOf, TableError } from '../spreadsheet/table.ts'
 
 /** A little less than the longest string of V8. */
 export const DATA_BYTES = 500 * 1024 * 1024
-/** Measurements shrink to a tenth or so. A file that grows far more would cost seconds and gigabytes. */
+/**
+ * Measurements shrink to a tenth or so. A file that grows far more would cost seconds and
+ * gigabytes.
+ */
 const INFLATION = { factor: 100, freeBytes: 8 * 1024 * 1024 }
 /** The bytes that are normalized at a time, because that copies them onto the heap. */
 const PIECE_BYTES = 100_000
@@ -33,8 +37,8 @@ export interface Line {
 }
 
 /**
- * Says what else a file may be, from the first of its lines that are no comments. That replaces the reader's
- * message, whose remedy would damage a file of another format.
+ * Says what else a file may be, from the first of its lines that are no comments. That replaces the
+ * reader's message, whose remedy would damage a file of another format.
  */
 export type Advisor = (lines: readonly string[], message: string) => string | undefined
 

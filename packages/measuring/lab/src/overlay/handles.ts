@@ -1,7 +1,8 @@
-// What a protocol can call in the overlay simulation: the global view of the network, and each node's handle on the simulation. They
-// implement `Network` and `Seat` of ../protocols/peer.ts. Arguments come from users' code, so they are checked here.
-// A host is the simulation's record of a node, and its `state` is the protocol's `Peer`. Its `session` changes when it leaves or joins again, which ends
-// its timers. Once the world is frozen, repeating timers end too.
+// What a protocol can call in the overlay simulation: the global view of the network, and each
+// node's handle on the simulation. They implement `Network` and `Seat` of ../protocols/peer.ts.
+// Arguments come from users' code, so they are checked here. A host is the simulation's record of a
+// node, and its `state` is the protocol's `Peer`. Its `session` changes when it leaves or joins
+// again, which ends its timers. Once the world is frozen, repeating timers end too.
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupOptions, Message, Network, Peer, Seat } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
@@ -52,7 +53,10 @@ export function globalView(world: World): Network {
 const MESSAGE = ['run', 'reply', 'timeout', 'lookup', 'bytes']
 const LOOKUP = ['purpose', 'via', 'partOf', 'state', 'done']
 
-/** One node's handle on the simulation. A node that is offline sends nothing, even if another node's code tells it to. */
+/**
+ * One node's handle on the simulation. A node that is offline sends nothing, even if another node's
+ * code tells it to.
+ */
 export class NodeHandle implements Seat {
   readonly id: number
   readonly network: Network
@@ -125,7 +129,11 @@ export class NodeHandle implements Seat {
     }
   }
 
-  /** Whether the node is online. @throws if called from the node's constructor, where a message or a timer would be lost silently */
+  /**
+   * Whether the node is online.
+   * @throws if called from the node's constructor, where a message or a timer would be lost
+   *   silently
+   */
   #isActive(): boolean {
     const { isOnline, session, state } = this.#host
     if (session === 0 && state === undefined)

@@ -7,7 +7,10 @@ export class Host {
   readonly id: number
   readonly isBehindNat: boolean
   readonly isAdversary: boolean
-  /** The protocol's node on this machine. Undefined once it has left for good, and for a node that an adversary has invented. */
+  /**
+   * The protocol's node on this machine. Undefined once it has left for good, and for a node that
+   * an adversary has invented.
+   */
   state: Peer | undefined
   isOnline = false
   /** Whether the host has completed its join. Until then it is responsible for no keys. */
@@ -22,7 +25,10 @@ export class Host {
   served = 0
   sent = 0
   received = 0
-  /** When it came online, or when measuring began if that is later; and the bytes that had been broadcast by then. */
+  /**
+   * When it came online, or when measuring began if that is later; and the bytes that had been
+   * broadcast by then.
+   */
   since = 0
   broadcastBefore = 0
 

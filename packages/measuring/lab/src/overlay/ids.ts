@@ -1,5 +1,6 @@
-// A set of node ids for the overlay simulation, kept as one sorted list. Routing tables and the lists of all nodes are such sets. Every kind of bucket is a
-// range of ids, so a table needs no other structure.
+// A set of node ids for the overlay simulation, kept as one sorted list. Routing tables and the
+// lists of all nodes are such sets. Every kind of bucket is a range of ids, so a table needs no
+// other structure.
 import { inspect } from 'node:util'
 import type { Prng } from '@halley/model'
 import { firstFrom, GEOMETRIES, type Geometry, isPosition, SPACE } from './space.ts'
@@ -10,7 +11,10 @@ export interface Ids extends Iterable<number> {
   readonly size: number
   /** Whether the set has this id. */
   has(id: number): boolean
-  /** The id with this rank, from 0. Ranks wrap around: -1 is the last. Undefined if the set is empty. */
+  /**
+   * The id with this rank, from 0. Ranks wrap around: -1 is the last. Undefined if the set is
+   * empty.
+   */
   at(rank: number): number | undefined
   /** How many ids are below this one. */
   rankOf(id: number): number
@@ -42,7 +46,10 @@ export class SortedIds implements IdSet {
   /** Valid up to `size`. */
   list: Int32Array = NONE
   size = 0
-  /** A number for each id, at the same index, once `stamp` has been called. It costs a tenth of the memory of a Map. */
+  /**
+   * A number for each id, at the same index, once `stamp` has been called. It costs a tenth of the
+   * memory of a Map.
+   */
   #stamps: Int32Array | undefined
   /** Whether `list` may belong to another set. */
   #isPart = false
@@ -159,7 +166,10 @@ export class SortedIds implements IdSet {
   }
 }
 
-/** A read-only view of a set that the simulation depends on. Types alone would not stop a protocol in JavaScript from changing the set. */
+/**
+ * A read-only view of a set that the simulation depends on. Types alone would not stop a protocol
+ * in JavaScript from changing the set.
+ */
 export function readOnly(ids: Ids): Ids {
   const view: IdSet = {
     get size() {

@@ -1,5 +1,6 @@
-// Refuses a table with a column that the lab does not read, but that may change what its rows mean: a row
-// may be a downtime, have further sessions, or name its own unit. Notes and labels are ignored.
+// Refuses a table with a column that the lab does not read, but that may change what its rows mean:
+// a row may be a downtime, have further sessions, or name its own unit. Notes and labels are
+// ignored.
 import { TableError } from '../spreadsheet/table.ts'
 import { type DataTable, isDate, isQuantity, lettersOf, type Named } from './data-file.ts'
 
@@ -25,7 +26,10 @@ const DOUBTS: readonly (readonly [names: RegExp, matters: (cell: string) => bool
   [anyOf('(?:time|rtt|latency)?units?|(?:start|end|duration)\\d+'), () => true],
   [anyOf('timezone|tz|utcoffset'), (cell) => !/^(?:utc|gmt|z|0)$/i.test(cell)]
 ]
-/** With one of these names, a number is a statistic of the node, and only a word or a flag is its state. */
+/**
+ * With one of these names, a number is a statistic of the node, and only a word or a flag is its
+ * state.
+ */
 const MEASURES = anyOf('uptime|downtime|availability|timeout')
 
 function anyOf(words: string): RegExp {

@@ -1,13 +1,19 @@
-// Judges the lookups of the overlay simulation with global knowledge: which nodes are responsible for a key, whether a lookup has reached
-// them, and its row in the results. A protocol cannot declare its own success. These fields of a lookup (lookup.ts) matter here:
+// Judges the lookups of the overlay simulation with global knowledge: which nodes are responsible
+// for a key, whether a lookup has reached them, and its row in the results. A protocol cannot
+// declare its own success. These fields of a lookup (lookup.ts) matter here:
 //
-//   mode            `iterative`: the requester asks node after node. `recursive`: each node passes the lookup on. `own`: the protocol sends the requests
-//   from, at        the requester, and the node that has the lookup now. They differ only in a recursive lookup
+//   mode            `iterative`: the requester asks node after node. `recursive`: each node passes
+//                   the lookup on. `own`: the protocol sends the requests
+//   from, at        the requester, and the node that has the lookup now. They differ only in a
+//                   recursive lookup
 //   object          the object that it gets or puts. Undefined if it seeks only nodes
-//   answerer, hops  the responsible node that it has reached in the fewest hops, and their number, which is -1 if it has reached none
-//   found           the nodes that the protocol has declared as its result. If undefined, the lookup is judged by the nodes that it has met
+//   answerer, hops  the responsible node that it has reached in the fewest hops, and their number,
+//                   which is -1 if it has reached none
+//   found           the nodes that the protocol has declared as its result. If undefined, the
+//                   lookup is judged by the nodes that it has met
 //   isRequest       it is a lookup or a get of the workload, or a part of one
-//   farthest        the greatest distance from the key at which a node counts as an answer. In Chord, `owner` may name the node that is sought instead
+//   farthest        the greatest distance from the key at which a node counts as an answer. In
+//                   Chord, `owner` may name the node that is sought instead
 import { type LookupRow, rounded, type WantedRow } from '../rows.ts'
 import type { Host } from './host.ts'
 import type { LookupState } from './lookup.ts'
@@ -19,7 +25,10 @@ const NOBODY: readonly Host[] = []
 
 export class Judge {
   readonly #world: World
-  /** Whether a lookup ends at the node before the key, as in Chord. The key's owner is that node's successor. */
+  /**
+   * Whether a lookup ends at the node before the key, as in Chord. The key's owner is that node's
+   * successor.
+   */
   readonly #endsBefore: boolean
 
   constructor(world: World) {
@@ -27,7 +36,10 @@ export class Judge {
     this.#endsBefore = world.protocol.space === 'predecessor'
   }
 
-  /** Notes in the lookup which nodes are responsible for its key. Not for objects, nor for maintenance lookups that seek all nearby nodes. */
+  /**
+   * Notes in the lookup which nodes are responsible for its key. Not for objects, nor for
+   * maintenance lookups that seek all nearby nodes.
+   */
   setTargets(lookup: LookupState): void {
     if (lookup.object !== undefined || !(lookup.isRequest || lookup.endsWhenReached)) return
     const { members, phase } = this.#world
@@ -67,7 +79,10 @@ export class Judge {
     )
   }
 
-  /** In Chord's space: the first live successors, one for each replica. The requester tries them in order. */
+  /**
+   * In Chord's space: the first live successors, one for each replica. The requester tries them in
+   * order.
+   */
   #successorsOf(host: Host): readonly Host[] {
     if (!this.#endsBefore || host.isAdversary) return NOBODY
     const found: Host[] = []
@@ -101,8 +116,9 @@ export class Judge {
   }
 
   /**
-   * The milliseconds that remain after a lookup has ended, depending on what the experiment measures. A recursive lookup ends at the
-   * destination, which still has to reply. After an iterative lookup, the message still has to be sent.
+   * The milliseconds that remain after a lookup has ended, depending on what the experiment
+   * measures. A recursive lookup ends at the destination, which still has to reply. After an
+   * iterative lookup, the message still has to be sent.
    */
   finalHopMs({ at, from, answerer, mode }: LookupState): number {
     const isRecursive = mode === 'recursive' || at !== from
@@ -155,7 +171,10 @@ export class Judge {
     this.recordStep(lookup, to, ms, undefined, named.length, nearer.length)
   }
 
-  /** Decides whether a lookup that has ended was a success, and reports its row. `isForOne` means that one responsible node is enough. */
+  /**
+   * Decides whether a lookup that has ended was a success, and reports its row. `isForOne` means
+   * that one responsible node is enough.
+   */
   record(lookup: LookupState): void {
     const { recorder, phase, protocol } = this.#world
     const { workload } = phase
@@ -166,7 +185,8 @@ export class Judge {
     // If the object is lost, there is nothing to find.
     let wanted = holders === 0 ? found : 1
     let hasNearest = found === 1
-    // If one node is enough, the counts above stand, and only `halley lab why` needs the list of wanted nodes.
+    // If one node is enough, the counts above stand, and only `halley lab why` needs the list of
+    // wanted nodes.
     if (!isForOne || recorder.wanted !== undefined) {
       const all = this.#findWanted(lookup, isForOne)
       if (!isForOne) {
@@ -213,8 +233,10 @@ export class Judge {
   }
 
   /**
-   * Why a lookup has missed a node, if its steps do not show that. `displaced`: the node holds the object, but others are responsible for the key now.
-   * `successors`, in Chord: the nearest node reached (`last`) has an outdated list: its first successor is wrong, or it precedes the key and still missed.
+   * Why a lookup has missed a node, if its steps do not show that. `displaced`: the node holds the
+   * object, but others are responsible for the key now. `successors`, in Chord: the nearest node
+   * reached (`last`) has an outdated list: its first successor is wrong, or it precedes the key and
+   * still missed.
    */
   #causeOfMiss(lookup: LookupState, host: Host): Pick<WantedRow, 'cause'> {
     const { members, settings } = this.#world

@@ -1,8 +1,10 @@
-// Latency models for experiments: round-trip times between nodes, either generated or from a measured matrix.
+// Latency models for experiments: round-trip times between nodes, either generated or from a
+// measured matrix.
 //
-// The generated world resembles an academic network, with sites in four regions. A round trip is the direct distance between the sites,
-// times a detour factor for this pair of sites (log-normal, with σ = 1/8), plus each node's access link (exponential). Because of the detours
-// the triangle inequality does not hold, as in real networks.
+// The generated world resembles an academic network, with sites in four regions. A round trip is
+// the direct distance between the sites, times a detour factor for this pair of sites (log-normal,
+// with σ = 1/8), plus each node's access link (exponential). Because of the detours the triangle
+// inequality does not hold, as in real networks.
 import type { Prng } from '@halley/model'
 import { hasTrace } from '../experiment/limits.ts'
 import type { Settings } from '../experiment/settings.ts'
@@ -70,7 +72,10 @@ function onPlane(mean: number, prng: Prng): Latency {
   }
 }
 
-/** Places each node at a random site of a matrix, behind an access link of its own. @param linkMs the mean round-trip time of such a link */
+/**
+ * Places each node at a random site of a matrix, behind an access link of its own.
+ * @param linkMs the mean round-trip time of such a link
+ */
 function atSites(matrix: Matrix, linkMs: number, mean: number | undefined, prng: Prng): Latency {
   const { size, rtt } = matrix
   const factor = mean === undefined ? 1 : mean / (meanOf(matrix, prng) + 2 * linkMs)
@@ -97,7 +102,10 @@ function meanOf({ size, rtt }: Matrix, prng: Prng): number {
   return sum / SAMPLES
 }
 
-/** The regions: position and width, in milliseconds of light in fibre, and the cumulative share of sites. */
+/**
+ * The regions: position and width, in milliseconds of light in fibre, and the cumulative share of
+ * sites.
+ */
 const REGIONS = [
   { x: 0, y: 0, upTo: 0.4, width: 30 },
   { x: 95, y: 20, upTo: 0.75, width: 12 },
@@ -122,7 +130,10 @@ function generateSites(size: number, prng: Prng): Matrix {
   return { size, rtt }
 }
 
-/** The extra delay from TCP retransmissions of lost packets. The first comes after a round trip plus 200 ms, and each later one doubles. */
+/**
+ * The extra delay from TCP retransmissions of lost packets. The first comes after a round trip plus
+ * 200 ms, and each later one doubles.
+ */
 export function retransmitDelay(loss: number, roundTrip: number, prng: Prng): number {
   let ms = 0
   if (loss > 0)

@@ -1,5 +1,6 @@
-// The state of one lookup in the overlay simulation. A protocol sees it as a Lookup (../protocols/peer.ts); routing.ts moves it along, and
-// judge.ts decides whether it has succeeded. A lookup runs in one of three modes, which the protocol's `route` chooses:
+// The state of one lookup in the overlay simulation. A protocol sees it as a Lookup
+// (../protocols/peer.ts); routing.ts moves it along, and judge.ts decides whether it has succeeded.
+// A lookup runs in one of three modes, which the protocol's `route` chooses:
 //
 //   iterative   the origin asks node after node for nearer contacts, as in Kademlia
 //   recursive   each node passes the lookup on to the next one
@@ -62,7 +63,10 @@ export class LookupState implements Lookup {
   shortlists: readonly Shortlist[] = []
   /** Iterative: how many paths have not ended yet. */
   openPaths = 0
-  /** Iterative, with `asksAgain`: whether the last answer was full, so that its node may know more contacts. */
+  /**
+   * Iterative, with `asksAgain`: whether the last answer was full, so that its node may know more
+   * contacts.
+   */
   hasMore = false
   /** Recursive: the current node's contacts that timed out. */
   silent: number[] = []
@@ -81,7 +85,10 @@ export class LookupState implements Lookup {
   owner: Host | undefined
   /** The responsible node that was reached in the fewest hops. */
   answerer: Host | undefined
-  /** The hops to the first responsible node or holder of the object, or -1 if the lookup has reached none. */
+  /**
+   * The hops to the first responsible node or holder of the object, or -1 if the lookup has reached
+   * none.
+   */
   hops = -1
   /** What the protocol has declared as the result. */
   found: readonly number[] | undefined
@@ -134,7 +141,10 @@ export class LookupState implements Lookup {
     return this.#key
   }
 
-  /** The judge relies on the key, so a protocol that assigns it gets an error that says what to do instead. */
+  /**
+   * The judge relies on the key, so a protocol that assigns it gets an error that says what to do
+   * instead.
+   */
   set key(_: number) {
     throw new TypeError(
       'lookup.key cannot be changed; lookUp(key, { partOf: lookup }) seeks another key'

@@ -1,5 +1,5 @@
-// Checks that measured round trips (matrix.ts) fit the run that uses them. Numbers without a unit are valid
-// in any unit, so only their size shows a wrong one.
+// Checks that measured round trips (matrix.ts) fit the run that uses them. Numbers without a unit
+// are valid in any unit, so only their size shows a wrong one.
 import { readWholeSync } from '@halley/clock/files'
 import { sha256 } from '@halley/model'
 import { DataError } from '../errors.ts'

@@ -5,7 +5,8 @@
 //                                                          b,40,0,70                                          a,c,90
 //                                                          c,90,70,0                                          b,c,70
 //
-// The format `king` has the same layouts, in microseconds. `mking` and `uking` are read by p2psim-topology.ts.
+// The format `king` has the same layouts, in microseconds. `mking` and `uking` are read by
+// p2psim-topology.ts.
 import { basename } from 'node:path'
 import { DataError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
@@ -103,7 +104,10 @@ function widthOf({ cells }: Row): number {
   return cells.findLastIndex(Boolean) + 1
 }
 
-/** The two directions of a pair are averaged. Missing values get the row's median. @throws DataError */
+/**
+ * The two directions of a pair are averaged. Missing values get the row's median.
+ * @throws DataError
+ */
 export function readMatrix(
   path: string,
   log: DataLog = {},
@@ -166,7 +170,10 @@ function readMeasured(path: string, log: DataLog, format: Format): Measured {
   })
 }
 
-/** Says what was taken from the file, and warns of what is missing. @param pairs those with a round trip */
+/**
+ * Says what was taken from the file, and warns of what is missing.
+ * @param pairs those with a round trip
+ */
 function describe(
   name: string,
   { size, layout }: Measured,
@@ -238,7 +245,8 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
     )
   }
   if (size > MAX_HOSTS) throw tooManyHosts(start)
-  // Half a matrix without its diagonal loses an empty row and column, so its hosts would be shifted.
+  // Half a matrix without its diagonal loses an empty row and column, so its hosts would be
+  // shifted.
   const isHalf =
     trips().every((row, at) => !row.slice(0, at).some(Boolean)) ||
     trips().every((row, at) => !row.slice(at + 1).some(Boolean))
@@ -316,8 +324,8 @@ function pairColumnsOf({ start }: DataTable): readonly [Named, Named, Named] {
 }
 
 /**
- * `read` reads a cell into milliseconds, or into 0 if it was not measured. `unit` says whether the header or
- * a cell so far has named one.
+ * `read` reads a cell into milliseconds, or into 0 if it was not measured. `unit` says whether the
+ * header or a cell so far has named one.
  * @throws TableError
  */
 function tripReader(

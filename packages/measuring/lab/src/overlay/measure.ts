@@ -1,5 +1,5 @@
-// Evaluates the custom metrics that a user's protocol declares (`nodeMetrics` and `lookupMetrics` in ../protocols/peer.ts), for one row of
-// the results.
+// Evaluates the custom metrics that a user's protocol declares (`nodeMetrics` and `lookupMetrics`
+// in ../protocols/peer.ts), for one row of the results.
 import type { Measured } from '../protocols/peer.ts'
 import { brief } from './ids.ts'
 

@@ -1,8 +1,11 @@
-// Decides which nodes are in the network of the overlay simulation: the first nodes, churn and failures. The protocol then carries out the joins and
-// departures. A Sybil is an adversary that chooses its id.
+// Decides which nodes are in the network of the overlay simulation: the first nodes, churn and
+// failures. The protocol then carries out the joins and departures. A Sybil is an adversary that
+// chooses its id.
 //
-// A `Host` is the simulation's record of a node, and its `peer` runs the protocol. A host is online from its arrival. It is among `world.members`, the
-// nodes responsible for keys, only after `admit`. In a frozen world (`overlay.static`) no table changes, so the protocol's `join` and `leave` are skipped.
+// A `Host` is the simulation's record of a node, and its `peer` runs the protocol. A host is online
+// from its arrival. It is among `world.members`, the nodes responsible for keys, only after
+// `admit`. In a frozen world (`overlay.static`) no table changes, so the protocol's `join` and
+// `leave` are skipped.
 import type { Phase } from '../experiment/settings.ts'
 import { JOIN_AGAIN_MS, type Network, type Peer } from '../protocols/peer.ts'
 import { type Churn, createChurn } from './churn.ts'
@@ -16,7 +19,9 @@ import type { World } from './world.ts'
 
 /** The interval between the joins of the initial nodes. */
 const JOIN_GAP_MS = 20
-/** After this many arrivals without one completed join, the protocol's `join` is probably faulty. */
+/**
+ * After this many arrivals without one completed join, the protocol's `join` is probably faulty.
+ */
 const MANY_ARRIVALS = 10
 
 export class Membership {
@@ -44,7 +49,10 @@ export class Membership {
     this.#churn = createChurn(world.settings.churn, world.settings.nodes, world.random.churn)
   }
 
-  /** Creates the initial network, and sets the clock. It yields after each node. @param readyAt when the tables have to be complete */
+  /**
+   * Creates the initial network, and sets the clock. It yields after each node.
+   * @param readyAt when the tables have to be complete
+   */
   *populate(readyAt: number): Generator<void> {
     const world = this.#world
     const { overlay, nat } = world.settings
@@ -52,7 +60,8 @@ export class Membership {
     yield* this.#createFirst()
     yield* this.#placeSybils()
     const first = this.#first
-    // Either the nodes join one at a time, so early that the last arrives just before `readyAt`, or each fills its table from the list of all.
+    // Either the nodes join one at a time, so early that the last arrives just before `readyAt`, or
+    // each fills its table from the list of all.
     if (overlay.tables === 'joined' && !['chord', 'ring'].includes(world.protocol.family)) {
       world.queue.now = readyAt - JOIN_GAP_MS * first.length
       for (const [at, host] of first.entries())
@@ -220,7 +229,8 @@ export class Membership {
     world.members.delete(host.id)
     world.adversaries.delete(host.id)
     peer.onLeft()
-    // Under churn, the same node returns later with its state and objects, or else a new node takes its place.
+    // Under churn, the same node returns later with its state and objects, or else a new node takes
+    // its place.
     const isSame = churn.identity === 'same'
     if (!isSame || isFailure) {
       host.state = undefined

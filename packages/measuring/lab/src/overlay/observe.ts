@@ -1,8 +1,9 @@
-// Models the measurement error of churn studies, in which a crawler probes a node periodically to find out how long it stays online.
+// Models the measurement error of churn studies, in which a crawler probes a node periodically to
+// find out how long it stays online.
 //
-// A node's neighbours always reach it, but an outside observer does not. Probes get lost, and a node behind NAT cannot be dialled at all:
-// the observer sees it only after the node has contacted it, until the NAT mapping expires. As a result, long sessions appear as several
-// short ones.
+// A node's neighbours always reach it, but an outside observer does not. Probes get lost, and a
+// node behind NAT cannot be dialled at all: the observer sees it only after the node has contacted
+// it, until the NAT mapping expires. As a result, long sessions appear as several short ones.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 
@@ -15,8 +16,9 @@ interface Span {
 const OPEN_MS = 300_000
 
 /**
- * The session lengths that the observer measures. Only sessions that begin in the first half of the observation count, because later ones
- * would be truncated. Sessions that may have begun before the observation do not count either.
+ * The session lengths that the observer measures. Only sessions that begin in the first half of the
+ * observation count, because later ones would be truncated. Sessions that may have begun before the
+ * observation do not count either.
  */
 export function observedSessions(
   session: Span,
@@ -25,7 +27,10 @@ export function observedSessions(
   { from, every, contact, lost, again = true }: Settings['observe'],
   prng: Prng
 ): number[] {
-  /** The moments at which the observer sees the node: by its own probes, or because a node behind NAT contacts it. */
+  /**
+   * The moments at which the observer sees the node: by its own probes, or because a node behind
+   * NAT contacts it.
+   */
   const seen: number[] = []
   const isDialled = from === 'inside' || !isBehindNat
   let nextContact = isDialled ? Number.POSITIVE_INFINITY : session.from

@@ -1,5 +1,6 @@
-// Reads a topology file of the simulator p2psim, in which the King data set is published as mking-t and
-// uking-t. PeerSim and Bamboo read the same files. A delay is one way, and negative if it was not measured.
+// Reads a topology file of the simulator p2psim, in which the King data set is published as mking-t
+// and uking-t. PeerSim and Bamboo read the same files. A delay is one way, and negative if it was
+// not measured.
 //
 //   topology E2EGraph 3
 //   node 1

@@ -1,5 +1,5 @@
-// Reads the formats in which traces of availability are published. trace.ts turns their periods into
-// sessions. All times are seconds, and a line that begins with # is a comment.
+// Reads the formats in which traces of availability are published. trace.ts turns their periods
+// into sessions. All times are seconds, and a line that begins with # is a comment.
 //
 //   avt   NODE COUNT START END START END …     a line for each node, with all its sessions
 //   evt   TIME NODE up|down [REMARK]           a line for each arrival and departure
@@ -209,7 +209,10 @@ function uptimesOf(node: string, changes: Change[]): Stay[] {
   return stays
 }
 
-/** The archive pads its cells with spaces, and has only those in its header. A spreadsheet saves CSV. */
+/**
+ * The archive pads its cells with spaces, and has only those in its header. A spreadsheet saves
+ * CSV.
+ */
 function ftaCellsOf(text: string): string[] {
   const separator = ['\t', ';', ','].find((one) => text.includes(one)) ?? ' '
   const cells = text.split(separator).map((cell) =>

@@ -1,4 +1,5 @@
-// The row of a node in the results of the overlay simulation: its traffic and its routing table, when it leaves or the run ends.
+// The row of a node in the results of the overlay simulation: its traffic and its routing table,
+// when it leaves or the run ends.
 import { Halley } from '../protocols/halley.ts'
 import { Kademlia } from '../protocols/kademlia.ts'
 import { Pastry } from '../protocols/pastry.ts'
@@ -80,12 +81,16 @@ export class Report {
       })
   }
 
-  /** @param to the end of its measured time online @param more columns that are known only at the end of the run */
+  /**
+   * @param to the end of its measured time online
+   * @param more columns that are known only at the end of the run
+   */
   #node(host: Host, to: number, more: Pick<NodeRow, 'known' | 'keys'> = {}): void {
     const world = this.#world
     const { node, peer, since: from } = host
     const { observe } = world.settings
-    // Bytes that every node receives and passes on, such as the ring's gossip, are counted once for the whole world.
+    // Bytes that every node receives and passes on, such as the ring's gossip, are counted once for
+    // the whole world.
     const broadcast = world.broadcast - host.broadcastBefore
     const misjudged = world.estimates?.errorOf(node, world.online, world.latency)
     const measured = { from: this.#measuredSince ?? 0, to: world.endsAt }

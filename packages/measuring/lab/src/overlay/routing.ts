@@ -1,9 +1,12 @@
-// Moves the lookups of the overlay simulation along. A lookup is iterative (its origin asks each node), recursive (each node passes it
-// on), or the protocol sends its messages itself. At each step the protocol's rules (../protocols/peer.ts) choose the nodes.
+// Moves the lookups of the overlay simulation along. A lookup is iterative (its origin asks each
+// node), recursive (each node passes it on), or the protocol sends its messages itself. At each
+// step the protocol's rules (../protocols/peer.ts) choose the nodes.
 //
-// The judge (judge.ts) knows which nodes are responsible for a key, and records the results. A path is one of an iterative lookup's disjoint searches, with
-// its shortlist of candidates. In a lookup (lookup.ts), `from` is the origin, `at` the node that has it now, and `depth` the hops to the node reached last.
-// `hops` is -1 until it reaches a responsible node or a holder, `number` is -1 unless it is measured, and `unfinished` counts its open requests and parts.
+// The judge (judge.ts) knows which nodes are responsible for a key, and records the results. A path
+// is one of an iterative lookup's disjoint searches, with its shortlist of candidates. In a lookup
+// (lookup.ts), `from` is the origin, `at` the node that has it now, and `depth` the hops to the
+// node reached last. `hops` is -1 until it reaches a responsible node or a holder, `number` is -1
+// unless it is measured, and `unfinished` counts its open requests and parts.
 import { type LookupOptions, type Message, Peer } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
 import { brief, checked, listOf } from './ids.ts'
@@ -31,7 +34,10 @@ export class Routing implements Driver {
   /** The running lookups that the protocol carries out itself, the oldest first. */
   readonly #own = new Set<LookupState>()
   #isWatching = false
-  /** Whether such a lookup has ever ended properly. If none has, one that never ends is reported as a bug of the protocol. */
+  /**
+   * Whether such a lookup has ever ended properly. If none has, one that never ends is reported as
+   * a bug of the protocol.
+   */
   #hasEndedOwn = false
 
   constructor(world: World) {
@@ -66,7 +72,10 @@ export class Routing implements Driver {
     if (!this.#isWatching) this.#watch()
   }
 
-  /** Ends the protocol's own lookups when they time out. One timer serves them all, since a timer for each would keep them in memory. */
+  /**
+   * Ends the protocol's own lookups when they time out. One timer serves them all, since a timer
+   * for each would keep them in memory.
+   */
   #watch(): void {
     const { world } = this
     this.#isWatching = true
@@ -284,7 +293,8 @@ export class Routing implements Driver {
     const { overlay, adversaries } = this.world.settings
     const ms = this.world.now - sentAt
     path.end(to.id, lookup.distanceOf(to.id), true)
-    // With `first`, another answer of this round has come before, so the nodes that this one names are ignored.
+    // With `first`, another answer of this round has come before, so the nodes that this one names
+    // are ignored.
     if (overlay.parallel === 'first' && round < path.round && lookup.answerer !== to) {
       this.#judge.recordStep(lookup, to, ms, undefined, named.length)
       return this.#continuePath(lookup, path)
@@ -310,11 +320,15 @@ export class Routing implements Driver {
     else this.#continuePath(lookup, path, added)
   }
 
-  /** Sends the next requests of a path, or ends it. @param added how many nodes the last answer has added */
+  /**
+   * Sends the next requests of a path, or ends it.
+   * @param added how many nodes the last answer has added
+   */
   #continuePath(lookup: LookupState, path: Shortlist, added = 0): void {
     const { parallel, end } = this.world.settings.overlay
     const { alpha, width } = lookup
-    // The most requests in flight are α. But `loose` and `first` (../experiment/settings.ts) add one for each new node, up to α more.
+    // The most requests in flight are α. But `loose` and `first` (../experiment/settings.ts) add
+    // one for each new node, up to α more.
     const more = path.running + Math.min(added, alpha)
     const max =
       parallel === 'loose'
@@ -334,7 +348,8 @@ export class Routing implements Driver {
       }
       if (path.running > 0) return
     }
-    // With `asksAgain`, a full answer (`hasMore`) may have left contacts out. If all nearer ones were silent, the nearest node that answered is asked again.
+    // With `asksAgain`, a full answer (`hasMore`) may have left contacts out. If all nearer ones
+    // were silent, the nearest node that answered is asked again.
     if (lookup.hasMore && lookup.hops < 0 && path.reopen()) {
       lookup.returned *= 2
       return this.#continuePath(lookup, path)
@@ -377,11 +392,13 @@ export class Routing implements Driver {
     const at = isOneWay ? to : from
     if (lookup?.isRunning !== true || !at.isOnline) return run()
     const ms = this.world.now - sentAt
-    // If the simulation routes the lookup, an extra message of the protocol counts for it, but does not advance it.
+    // If the simulation routes the lookup, an extra message of the protocol counts for it, but does
+    // not advance it.
     const isMoved = lookup.mode === 'own'
     lookup.unfinished--
     if (isMoved) this.#reach(lookup, to, depth, at)
-    // The receiver of a one-way message may end the lookup, so the step is recorded first: steps have to precede the lookup's row.
+    // The receiver of a one-way message may end the lookup, so the step is recorded first: steps
+    // have to precede the lookup's row.
     if (isOneWay) this.#judge.recordStep(lookup, to, ms, from)
     const reply = isOneWay ? undefined : run()
     if (!isOneWay) this.#judge.recordReply(lookup, to, ms, reply)

@@ -1,4 +1,5 @@
-// Runs the overlay simulation in batches. Between batches it yields to the event loop and checks the abort signal.
+// Runs the overlay simulation in batches. Between batches it yields to the event loop and checks
+// the abort signal.
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { Halley } from '../protocols/halley.ts'
@@ -8,7 +9,10 @@ import type { Runner } from '../rows.ts'
 import { Simulation } from './simulation.ts'
 
 const BATCH_MS = 100
-/** The real clock is read after this many events. They are few, because a user's protocol may be slow. */
+/**
+ * The real clock is read after this many events. They are few, because a user's protocol may be
+ * slow.
+ */
 const EVENTS = 10
 
 export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
@@ -22,7 +26,8 @@ export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   }
   while (done < 1) {
     signal.throwIfAborted()
-    // The guard ends a protocol that hangs. One event can make most nodes fail, so a large network is allowed a millisecond for each node.
+    // The guard ends a protocol that hangs. One event can make most nodes fail, so a large network
+    // is allowed a millisecond for each node.
     guard(batch, () => simulation.world.now, Math.max(HANG_MS, settings.nodes))
     recorder.progress(done)
     await setImmediate()

@@ -1,5 +1,6 @@
-// Computes the fraction of the key space that each node is responsible for, which an experiment reports as load balance. It is exact, not sampled, so the
-// nodes' positions are the only source of randomness.
+// Computes the fraction of the key space that each node is responsible for, which an experiment
+// reports as load balance. It is exact, not sampled, so the nodes' positions are the only source of
+// randomness.
 import { BITS, clockwise, firstFrom, SPACE, type Space } from './space.ts'
 
 /** Undefined for a user's distance function. */
@@ -19,15 +20,17 @@ export function sharesByXor(list: Int32Array, count: number): Float64Array {
   const add = (from: number, to: number, weight: number): void => {
     for (let at = from; at < to; at++) shares[at] = (shares[at] as number) + weight
   }
-  // Divides the keys of one subtree of the key space. They make up `weight` of all keys, and need `wanted` of the subtree's nodes,
-  // list[from, to).
+  // Divides the keys of one subtree of the key space. They make up `weight` of all keys, and need
+  // `wanted` of the subtree's nodes, list[from, to).
   const share = (from: number, to: number, bit: number, wanted: number, weight: number): void => {
     if (to - from <= wanted) return add(from, to, weight)
     const prefix = (list[from] as number) >>> (bit + 1)
     const middle = Math.min(to, firstFrom(list, to, (2 * prefix + 1) * 2 ** bit))
-    // One half has no nodes, so its keys map to the other half's nodes, in the same proportions as that half's own keys.
+    // One half has no nodes, so its keys map to the other half's nodes, in the same proportions as
+    // that half's own keys.
     if (middle === from || middle === to) return share(from, to, bit - 1, wanted, weight)
-    // The keys of each half, [low, high), take its nodes first, and the rest from the other half, [start, end).
+    // The keys of each half, [low, high), take its nodes first, and the rest from the other half,
+    // [start, end).
     for (const [low, high, start, end] of [
       [from, middle, middle, to],
       [middle, to, from, middle]

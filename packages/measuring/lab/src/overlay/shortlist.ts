@@ -1,7 +1,11 @@
-// The candidates of one path of an iterative lookup (routing.ts), nearest to the key first, and whether each was asked, has answered or has
-// failed. A lookup has one shortlist, or one for each of its disjoint paths (as in S/Kademlia).
+// The candidates of one path of an iterative lookup (routing.ts), nearest to the key first, and
+// whether each was asked, has answered or has failed. A lookup has one shortlist, or one for each
+// of its disjoint paths (as in S/Kademlia).
 
-/** A candidate's mark packs two numbers. The low bits are its status. The others are its depth: the number of hops to it, including itself. */
+/**
+ * A candidate's mark packs two numbers. The low bits are its status. The others are its depth: the
+ * number of hops to it, including itself.
+ */
 const NEW = 0
 const ASKED = 1
 const ANSWERED = 2
@@ -48,7 +52,10 @@ export class Shortlist {
     return at < this.ids.length && this.ids[at] === id
   }
 
-  /** The index of the nearest candidate that was not asked, if it is among the `width` nearest that have not failed; or -1. */
+  /**
+   * The index of the nearest candidate that was not asked, if it is among the `width` nearest that
+   * have not failed; or -1.
+   */
   next(width: number): number {
     let alive = 0
     for (let at = 0; at < this.ids.length; at++) {
@@ -101,7 +108,9 @@ export class Shortlist {
     return mark >>> 2
   }
 
-  /** Makes the nearest candidate that has answered eligible again, if all nearer ones have failed. */
+  /**
+   * Makes the nearest candidate that has answered eligible again, if all nearer ones have failed.
+   */
   reopen(): boolean {
     const at = this.#marks.findIndex((mark) => (mark & STATE) === ANSWERED)
     if (at <= 0) return false
@@ -141,7 +150,10 @@ export class Shortlist {
     return (this.#marks[at] as number) & STATE
   }
 
-  /** Binary search for a candidate's place. With a user's distance function, several ids may be equally far away. They are then ordered by id. */
+  /**
+   * Binary search for a candidate's place. With a user's distance function, several ids may be
+   * equally far away. They are then ordered by id.
+   */
   #indexOf(id: number, distance: number): number {
     const { ids, distances } = this
     let low = 0

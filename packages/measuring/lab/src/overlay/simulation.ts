@@ -1,5 +1,6 @@
-// The lab's fastest runner: a discrete-event simulation of a DHT's routing alone. It runs a protocol (../protocols), but none of Halley's
-// cores. docs/more/lab.md lists the limitations. Its parts:
+// The lab's fastest runner: a discrete-event simulation of a DHT's routing alone. It runs a
+// protocol (../protocols), but none of Halley's cores. docs/more/lab.md lists the limitations. Its
+// parts:
 //
 //   world.ts        the clock, and shared state  host.ts       one machine
 //   membership.ts   who joins and leaves         workload.ts   who asks for what
@@ -7,8 +8,8 @@
 //   objects.ts      who holds which object       handles.ts    what a protocol can call
 //   judge.ts        the row of a lookup          report.ts     the row of a node
 //
-// Two simplifications make it fast. A reply reflects the sender's table at the time when it arrives, not half a round trip earlier. And
-// ids have only 30 bits (space.ts).
+// Two simplifications make it fast. A reply reflects the sender's table at the time when it
+// arrives, not half a round trip earlier. And ids have only 30 bits (space.ts).
 import type { Settings } from '../experiment/settings.ts'
 import type { Peer } from '../protocols/peer.ts'
 import type { Recorder } from '../rows.ts'
@@ -21,7 +22,10 @@ import { Routing } from './routing.ts'
 import { beginRequests, firstPutAt, storeObjects } from './workload.ts'
 import { World } from './world.ts'
 
-/** A limit on pending events that only a faulty protocol reaches. It grows with the number of nodes, and has a minimum. */
+/**
+ * A limit on pending events that only a faulty protocol reaches. It grows with the number of nodes,
+ * and has a minimum.
+ */
 const MAX_EVENTS_PER_NODE = 500
 const MIN_EVENTS = 2_000_000
 
@@ -59,7 +63,10 @@ export class Simulation {
     this.#steps = this.#run(membership, report)
   }
 
-  /** Does up to `count` small pieces of work. Returns the share of the run that is done: 1 at the end. */
+  /**
+   * Does up to `count` small pieces of work. Returns the share of the run that is done: 1 at the
+   * end.
+   */
   advance(count: number): number {
     const { world } = this
     for (let done = 0; done < count; done++) if (this.#steps.next().done) return 1
@@ -84,7 +91,8 @@ export class Simulation {
         world.phase = phase
         if (phase.measured) report.begin()
         membership.beginPhase(phase, before)
-        // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
+        // Set after the failures, so that the failed nodes are reported only if the previous phase
+        // was measured.
         report.isMeasuring = phase.measured
         beginRequests(world, routing)
       })

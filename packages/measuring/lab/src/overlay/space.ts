@@ -1,6 +1,7 @@
-// The key space of the overlay simulation, and searches for the positions nearest to a key. A position has 30 bits, so that JavaScript
-// keeps it as a small integer. No two nodes share a position, and a million nodes fill only a thousandth of the space. Lists of positions
-// are sorted, so nodes with a common prefix are adjacent, and binary search finds the nearest to a key.
+// The key space of the overlay simulation, and searches for the positions nearest to a key. A
+// position has 30 bits, so that JavaScript keeps it as a small integer. No two nodes share a
+// position, and a million nodes fill only a thousandth of the space. Lists of positions are sorted,
+// so nodes with a common prefix are adjacent, and binary search finds the nearest to a key.
 
 /** The length of ids and keys. */
 export const BITS = 30
@@ -43,14 +44,18 @@ export function isPosition(value: unknown): value is number {
 export type Distance = (key: number, id: number) => number
 
 /**
- * `xor`: Kademlia's. `circle`: Pastry's, the shorter way around. `successor`: a key belongs to the first node at or after it.
- * `predecessor`: Chord's; keys belong to the same nodes, but a lookup ends one hop earlier, at a node whose successor that is.
+ * `xor`: Kademlia's. `circle`: Pastry's, the shorter way around. `successor`: a key belongs to the
+ * first node at or after it. `predecessor`: Chord's; keys belong to the same nodes, but a lookup
+ * ends one hop earlier, at a node whose successor that is.
  */
 export type Space = 'xor' | 'circle' | 'successor' | 'predecessor' | Distance
 
 export interface Geometry {
   readonly distance: Distance
-  /** The `count` positions of a sorted list that are nearest to a key, in no order. The list has at least that many. */
+  /**
+   * The `count` positions of a sorted list that are nearest to a key, in no order. The list has at
+   * least that many.
+   */
   nearest(list: Int32Array, size: number, key: number, count: number): number[]
 }
 
@@ -80,7 +85,8 @@ function nearestByXor(list: Int32Array, size: number, key: number, count: number
   let low = 0
   let high = size
   let taken = 0
-  // All of [low, high) share the bits above `bit`. Those whose next bit is the key's are nearer than all others.
+  // All of [low, high) share the bits above `bit`. Those whose next bit is the key's are nearer
+  // than all others.
   for (let bit = BITS - 1; high - low > count - taken; bit--) {
     let from = low
     let to = high
@@ -169,7 +175,10 @@ function nearestByScan(
 
 /** Finds the number of a node by its position. */
 export class Directory {
-  /** An open-addressing hash table with linear probing. Each slot is a position followed by a node number. Both are -1 in an empty slot. */
+  /**
+   * An open-addressing hash table with linear probing. Each slot is a position followed by a node
+   * number. Both are -1 in an empty slot.
+   */
   #places = new Int32Array(2 * 4096).fill(-1)
   #size = 0
 

@@ -1,5 +1,5 @@
-// What all formats of traces (trace.ts, published-traces.ts) have in common: the periods in which a node is
-// online, and the limits on their times and their number.
+// What all formats of traces (trace.ts, published-traces.ts) have in common: the periods in which a
+// node is online, and the limits on their times and their number.
 import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
 import { TableError } from '../spreadsheet/table.ts'
 

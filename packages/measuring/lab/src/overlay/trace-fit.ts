@@ -1,5 +1,5 @@
-// Fits a churn trace (trace.ts) to the run that replays it. A crawler sees its nodes one after the other, so its trace begins with a single
-// node, on which a run would store all objects.
+// Fits a churn trace (trace.ts) to the run that replays it. A crawler sees its nodes one after the
+// other, so its trace begins with a single node, on which a run would store all objects.
 import { showDuration } from '@halley/model'
 import { DataError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
@@ -7,7 +7,10 @@ import type { DataLog, DataSummary } from './data-file.ts'
 import type { Session } from './trace.ts'
 import { readTrace } from './trace.ts'
 
-/** Shares of the usual number of nodes: with the first a trace begins too small, and with the second a network is full. */
+/**
+ * Shares of the usual number of nodes: with the first a trace begins too small, and with the second
+ * a network is full.
+ */
 const SHARES = { small: 0.5, full: 0.9 }
 /** A trace that fills up within this share of the measured time needs no warm-up. */
 const NEGLIGIBLE = 0.01
@@ -22,8 +25,9 @@ interface Level extends Session {
 }
 
 /**
- * Each node's sessions. If the trace begins too small and there are objects, the nodes that are online when it has filled up are online
- * from the start, unless `churn.fill` is off. Only the warm-up is changed, and at most a negligible part of the measured time.
+ * Each node's sessions. If the trace begins too small and there are objects, the nodes that are
+ * online when it has filled up are online from the start, unless `churn.fill` is off. Only the
+ * warm-up is changed, and at most a negligible part of the measured time.
  * @param mostNodes that the runner can have online
  * @throws DataError
  */
@@ -103,7 +107,10 @@ function misfitOf(path: string, trace: Trace, levels: readonly Level[], measured
   return { text, isFatal: levels[1]!.from >= measured.to }
 }
 
-/** Names a `churn.skip` with which the run begins at the usual size, and sees a departure. It is tried first. */
+/**
+ * Names a `churn.skip` with which the run begins at the usual size, and sees a departure. It is
+ * tried first.
+ */
 function skipAdvice(whole: Trace, measured: Session, given: number): string {
   const levels = levelsOf(whole)
   const usual = usualOf(levels)
@@ -189,7 +196,10 @@ function overlapOf(one: Session, other: Session): number {
   return Math.max(0, Math.min(one.to, other.to) - Math.max(one.from, other.from))
 }
 
-/** The median size of a whole trace, over its changes. Over time, a long empty beginning would decide it. */
+/**
+ * The median size of a whole trace, over its changes. Over time, a long empty beginning would
+ * decide it.
+ */
 function usualOf(levels: readonly Level[]): number {
   return levels.map(({ nodes }) => nodes).sort((a, b) => a - b)[levels.length >>> 1]!
 }

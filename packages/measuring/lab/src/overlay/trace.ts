@@ -1,5 +1,6 @@
-// Reads a churn trace: a table with a row for each session. Its header names the columns of the node, the
-// start, and the end or the duration. Without a header, they are the first three, in seconds.
+// Reads a churn trace: a table with a row for each session. Its header names the columns of the
+// node, the start, and the end or the duration. Without a header, they are the first three, in
+// seconds.
 // A trace in a published format (published-traces.ts) takes the same way once its periods are read.
 import { showDuration } from '@halley/model'
 import { type Row, TableError } from '../spreadsheet/table.ts'
@@ -233,8 +234,8 @@ function stateIn(cell: string): string {
 }
 
 /**
- * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole network.
- * So a lost session continues with the node's next one, if that was found running.
+ * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole
+ * network. So a lost session continues with the node's next one, if that was found running.
  */
 function withoutPauses(periods: readonly Period[]): readonly Period[] {
   if (!periods.some(({ isLost }) => isLost)) return periods
@@ -253,8 +254,8 @@ function withoutPauses(periods: readonly Period[]): readonly Period[] {
 }
 
 /**
- * Sessions that overlap become one, because several observers may have seen the node. A censored session is
- * also merged with the next one, because nobody has seen the node leave in between.
+ * Sessions that overlap become one, because several observers may have seen the node. A censored
+ * session is also merged with the next one, because nobody has seen the node leave in between.
  */
 function merged(periods: readonly Period[]): Session[] {
   const all: Period[] = []

@@ -1,5 +1,6 @@
-// Carries requests between the nodes of the overlay simulation: their delays, losses, timeouts and bytes. When a request is
-// answered, both ends learn of each other, and may add each other to their routing tables. The sender of a datagram of Halley stays unknown.
+// Carries requests between the nodes of the overlay simulation: their delays, losses, timeouts and
+// bytes. When a request is answered, both ends learn of each other, and may add each other to their
+// routing tables. The sender of a datagram of Halley stays unknown.
 import { Peer } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
 import { brief } from './ids.ts'
@@ -21,7 +22,8 @@ export abstract class Request implements Event {
   /** Whether it belongs to Halley's lookup of a key, which needs no connection. */
   declare isDatagram: boolean
 
-  // The fields are assigned here, because V8 defines the fields of a class with several subclasses slowly.
+  // The fields are assigned here, because V8 defines the fields of a class with several subclasses
+  // slowly.
   constructor(world: World, from: Host, id: number) {
     this.world = world
     this.from = from

@@ -1,4 +1,5 @@
-// The requests of the overlay simulation: the puts that store the objects, and the lookups and gets of each phase.
+// The requests of the overlay simulation: the puts that store the objects, and the lookups and gets
+// of each phase.
 import { createDemand } from '../demand.ts'
 import type { Host } from './host.ts'
 import type { StoredObject } from './objects.ts'
@@ -10,7 +11,10 @@ import type { World } from './world.ts'
 const PUT_GAP_MS = 10
 const PAUSE_MS = 60_000
 
-/** When the first object is stored. All are stored at negative times, because the first phase begins at 0. */
+/**
+ * When the first object is stored. All are stored at negative times, because the first phase begins
+ * at 0.
+ */
 export function firstPutAt({ objects }: World): number {
   return objects.all.length === 0 ? 0 : -(objects.all.length * PUT_GAP_MS + PAUSE_MS)
 }
@@ -39,7 +43,8 @@ export function beginRequests(world: World, routing: Routing): void {
   }
   const request = (): void => {
     planNext()
-    // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
+    // Always draw the same random numbers, regardless of who is online, so that all variants get
+    // the same keys.
     const [who, where] = [random.work.next(), random.work.next()]
     const from = honestNode(world, who)
     if (from === undefined) return

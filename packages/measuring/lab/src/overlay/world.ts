@@ -1,5 +1,6 @@
-// What all parts of the overlay simulation share: the clock and its events, the random numbers, the latencies, the objects, and the
-// machines on which the protocol's nodes run. simulation.ts lists the parts.
+// What all parts of the overlay simulation share: the clock and its events, the random numbers, the
+// latencies, the objects, and the machines on which the protocol's nodes run. simulation.ts lists
+// the parts.
 import { createPrng, type Prng } from '@halley/model'
 import { Queue } from '@halley/simulator/queue'
 import type { Phase, Settings } from '../experiment/settings.ts'
@@ -33,7 +34,10 @@ export class World {
   readonly protocol: typeof Peer
   readonly recorder: Recorder
   readonly geometry: Geometry
-  /** A stream for each purpose, so that variants with the same seed have the same nodes, churn and keys. */
+  /**
+   * A stream for each purpose, so that variants with the same seed have the same nodes, churn and
+   * keys.
+   */
   readonly random: Readonly<Record<(typeof STREAMS)[number], Prng>>
   readonly latency: Latency
   readonly estimates: Estimates | undefined

@@ -1,9 +1,10 @@
-// Chord. A node knows its predecessor, the nodes after it (successors), and the first node after the start of each finger interval. A
-// lookup goes to the last known node before the key, and ends at a node whose successor owns the key. Hops are counted to this node, as in
-// Chord's paper.
+// Chord. A node knows its predecessor, the nodes after it (successors), and the first node after
+// the start of each finger interval. A lookup goes to the last known node before the key, and ends
+// at a node whose successor owns the key. Hops are counted to this node, as in Chord's paper.
 //
-// `Peer` (peer.ts) runs the lookups. A finished one has `hops` of -1 if it has reached no responsible node, and its `nearest` is the key's true predecessor
-// when it began. A node `isListed` unless NAT keeps it out of the tables of others.
+// `Peer` (peer.ts) runs the lookups. A finished one has `hops` of -1 if it has reached no
+// responsible node, and its `nearest` is the key's true predecessor when it began. A node
+// `isListed` unless NAT keeps it out of the tables of others.
 import { memoize } from '@halley/model'
 import type { Ids } from '../overlay/ids.ts'
 import { BITS, clockwise, SPACE, type Space } from '../overlay/space.ts'
@@ -36,7 +37,10 @@ export class Chord extends Peer {
     return spansOf(this.settings.overlay.base)
   }
 
-  /** Chooses a finger. @param candidates the nodes after its start, in order; some may lie beyond the next finger */
+  /**
+   * Chooses a finger.
+   * @param candidates the nodes after its start, in order; some may lie beyond the next finger
+   */
   pickFinger(finger: number, candidates: readonly number[]): number | undefined {
     const { proximity } = this.settings.overlay
     let [best] = candidates
@@ -103,7 +107,10 @@ export class Chord extends Peer {
     this.relink()
   }
 
-  /** One node has to answer, and is asked for more contacts if those that it has named are silent. Lookups for joins and fingers are always iterative. */
+  /**
+   * One node has to answer, and is asked for more contacts if those that it has named are silent.
+   * Lookups for joins and fingers are always iterative.
+   */
   override onLookupStart(lookup: Lookup): void {
     lookup.width = 1
     lookup.returned = ALTERNATIVES
@@ -134,7 +141,8 @@ export class Chord extends Peer {
   override start(isFirst: boolean): void {
     const { stabilize, fixFingers } = this.settings.overlay
     const repeat = (ms: number, run: () => void): void => {
-      // The timers of the first nodes are spread out from time 0, as if the network had been running for long.
+      // The timers of the first nodes are spread out from time 0, as if the network had been
+      // running for long.
       const firstAt = isFirst ? this.random.next() * ms : this.now
       if (ms > 0) this.every(ms, run, firstAt)
     }
@@ -183,7 +191,10 @@ export class Chord extends Peer {
     }
   }
 
-  /** Introduces its neighbours to each other, and hands its objects to its successors (Chord, 2003, section IV.F). */
+  /**
+   * Introduces its neighbours to each other, and hands its objects to its successors (Chord, 2003,
+   * section IV.F).
+   */
   override leave(): void {
     const { id, predecessor, successors } = this
     const [successor] = successors

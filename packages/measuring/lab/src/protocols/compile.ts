@@ -1,4 +1,5 @@
-// Compiles the file of a user's protocol, in JavaScript or TypeScript, together with all that it imports besides `halley-dht/lab`.
+// Compiles the file of a user's protocol, in JavaScript or TypeScript, together with all that it
+// imports besides `halley-dht/lab`.
 import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename, dirname } from 'node:path'
@@ -11,7 +12,10 @@ export interface Compiled {
   readonly map: string
 }
 
-/** The files of the experiment that this thread runs, as they were at its start. They may be edited meanwhile. */
+/**
+ * The files of the experiment that this thread runs, as they were at its start. They may be edited
+ * meanwhile.
+ */
 let pinned: ReadonlyMap<string, Compiled> = new Map()
 
 export function pinProtocols(compiled: ReadonlyMap<string, Compiled>): void {

@@ -1,6 +1,8 @@
-// Kademlia with the lookup that Halley's nodes run (membership/src/overlay/lookup.ts), for the setting `overlay.halley`. A node fills its
-// first table only when it needs it, so a million nodes fit in memory.
-// That lookup (`core`) decides whom to ask, and is told who has answered, is late or has failed. Against liars it also probes beyond the k nearest nodes.
+// Kademlia with the lookup that Halley's nodes run (membership/src/overlay/lookup.ts), for the
+// setting `overlay.halley`. A node fills its first table only when it needs it, so a million nodes
+// fit in memory.
+// That lookup (`core`) decides whom to ask, and is told who has answered, is late or has failed.
+// Against liars it also probes beyond the k nearest nodes.
 import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths, Wariness } from '@halley/membership'
 import type { Ids } from '../overlay/ids.ts'
 import { Kademlia } from './kademlia.ts'
@@ -33,7 +35,10 @@ export class Halley extends Kademlia {
     super.onContact(id)
   }
 
-  /** Runs Halley's lookup. A refresh uses only one path, and ends when its bucket has enough contacts. */
+  /**
+   * Runs Halley's lookup. A refresh uses only one path, and ends when its bucket has enough
+   * contacts.
+   */
   override route(lookup: Lookup): void {
     const { k, paths, replicas, timeout } = this.settings.overlay
     const { key, via, purpose } = lookup
@@ -86,7 +91,10 @@ export class Halley extends Kademlia {
     })
   }
 
-  /** Simulates the lookup of the node's join, without time or messages, so that the node has met as many liars as one that really joined. */
+  /**
+   * Simulates the lookup of the node's join, without time or messages, so that the node has met as
+   * many liars as one that really joined.
+   */
   #makeUpJoin(first: Lookup): void {
     const { k, paths } = this.settings.overlay
     const core = this.#begin(this.id, k, paths)

@@ -1,5 +1,6 @@
 // Kademlia, and its form in js-libp2p. A bucket is a range of ids with a common prefix:
-// - Kademlia with b bits, and Pastry (pastry.ts): contacts that share some digits with the node, followed by the same differing digit.
+// - Kademlia with b bits, and Pastry (pastry.ts): contacts that share some digits with the node,
+//   followed by the same differing digit.
 // - kad-dht: contacts with the same prefix, of 6 bits by default, regardless of the node's own id.
 //
 // Besides its buckets, a node may know its siblings: the nodes nearest to it.
@@ -8,7 +9,10 @@ import { brief, type Ids, listOf, SortedIds } from '../overlay/ids.ts'
 import { BITS, SPACE, sharedBits } from '../overlay/space.ts'
 import { JOIN_AGAIN_MS, type Lookup, Peer } from './peer.ts'
 
-/** A contact that has been silent this long is pinged, and may then be replaced. This is kad-dht's threshold. */
+/**
+ * A contact that has been silent this long is pinged, and may then be replaced. This is kad-dht's
+ * threshold.
+ */
 const SILENT_S = 600
 /** With proximity selection, a bucket chooses from at least this many candidates. */
 const PROXIMITY_CANDIDATES = 32
@@ -25,7 +29,10 @@ export class Kademlia extends Peer {
   #lastLookupAt: Float64Array | undefined
   #stopRefresh: (() => void) | undefined
 
-  /** The contacts. The number attached to each (its stamp) is the second in which it was last heard from. */
+  /**
+   * The contacts. The number attached to each (its stamp) is the second in which it was last heard
+   * from.
+   */
   get #table(): SortedIds {
     return this.contacts as SortedIds
   }
@@ -55,7 +62,8 @@ export class Kademlia extends Peer {
     if (tables === 'balanced')
       return pickBalanced(candidates, this.#bitsOf(candidates.at(0) as number), room, this.random)
     if (tables === 'hypercube') {
-      // All candidates have the same prefix, so the nearest by XOR have the node's own remaining digits.
+      // All candidates have the same prefix, so the nearest by XOR have the node's own remaining
+      // digits.
       const byXor = new SortedIds()
       byXor.list = (candidates as SortedIds).list
       byXor.size = candidates.size
@@ -71,7 +79,9 @@ export class Kademlia extends Peer {
       .map(({ id }) => id)
   }
 
-  /** The contact that a newcomer replaces in its full bucket. Undefined: the newcomer is refused. */
+  /**
+   * The contact that a newcomer replaces in its full bucket. Undefined: the newcomer is refused.
+   */
   evict(newcomer: number): number | undefined {
     const { replacement } = this.#overlay
     if (replacement === 'keep' && !this.#prefersNear) return undefined
@@ -92,7 +102,8 @@ export class Kademlia extends Peer {
       if (table.stampAt(at) < table.stampAt(oldest)) oldest = at
     const id = table.list[oldest] as number
     if (replacement === 'newest') return id
-    // The newcomer is refused for now. If the oldest contact misses its ping, the newcomer is offered again, unless the tables are frozen.
+    // The newcomer is refused for now. If the oldest contact misses its ping, the newcomer is
+    // offered again, unless the tables are frozen.
     if (this.now / 1_000 - table.stampAt(oldest) > SILENT_S)
       this.ask(id, { timeout: () => this.network.isStatic || this.#offer(newcomer) })
     return undefined
@@ -136,7 +147,9 @@ export class Kademlia extends Peer {
     return (prefix << (BITS - bits)) + this.random.below(2 ** (BITS - bits))
   }
 
-  /** Asks a node for its contacts near a key. An unknown contact is added only if it would answer. */
+  /**
+   * Asks a node for its contacts near a key. An unknown contact is added only if it would answer.
+   */
   learnFrom(id: number, key: number, count: number, timeout = () => {}): void {
     const reply = (named: readonly number[]): void => {
       if (this.network.isStatic) return
@@ -158,7 +171,8 @@ export class Kademlia extends Peer {
         chosen.push(id)
     }
     const { b } = this.#overlay
-    // kad-dht has a bucket for each prefix that occurs. Kademlia has one for each other value of each digit of the node's id.
+    // kad-dht has a bucket for each prefix that occurs. Kademlia has one for each other value of
+    // each digit of the node's id.
     if (this.#prefix !== undefined)
       for (let rank = 0; rank < all.size;) {
         const start = startOf(all.at(rank) as number, this.#prefix)
@@ -215,7 +229,8 @@ export class Kademlia extends Peer {
     const bits = this.#bitsOf(id)
     const start = startOf(id, bits)
     const room = this.#roomOf(bits)
-    // The table is sorted, so the bucket is full if the contact in its last place still has the bucket's prefix.
+    // The table is sorted, so the bucket is full if the contact in its last place still has the
+    // bucket's prefix.
     const last = table.rankOf(start) + room - 1
     const isFull =
       room === 0 || (last < table.size && startOf(table.list[last] as number, bits) === start)
@@ -291,22 +306,28 @@ export class Kademlia extends Peer {
   override start(isFirst: boolean): void {
     const { refresh, stabilize, siblings } = this.#overlay
     const { random } = this
-    // The timers of the first nodes are spread out from time 0, as if the network had been running for long.
+    // The timers of the first nodes are spread out from time 0, as if the network had been running
+    // for long.
     const now = isFirst ? 0 : this.now
     if (refresh > 0)
       this.#lastLookupAt = new Float64Array(BITS).map(() =>
         isFirst ? -refresh * random.next() : now
       )
-    // Kademlia, section 2.3: a new node refreshes all buckets further away than its nearest neighbour.
+    // Kademlia, section 2.3: a new node refreshes all buckets further away than its nearest
+    // neighbour.
     if (!isFirst) this.#refresh(() => true)
     this.#planRefresh(now)
-    // The second random number is unused. It is drawn so that a seed repeats the runs that users have stored.
+    // The second random number is unused. It is drawn so that a seed repeats the runs that users
+    // have stored.
     const [share = 1] = isFirst ? [random.next(), random.next()] : []
     if (stabilize > 0 && siblings > 0)
       this.every(stabilize, () => this.#askSibling(), now + share * stabilize)
   }
 
-  /** The bucket of the nearest contact. The two nearest count, because in Pastry they may lie on both sides of the node, in different buckets. */
+  /**
+   * The bucket of the nearest contact. The two nearest count, because in Pastry they may lie on
+   * both sides of the node, in different buckets.
+   */
   #deepest(): number {
     return Math.max(-1, ...this.contacts.nearest(this.id, 2).map((id) => this.bucketOf(id)))
   }
@@ -348,7 +369,10 @@ function startOf(id: number, bits: number): number {
   return (id >>> (BITS - bits)) << (BITS - bits)
 }
 
-/** Takes equally many from each half of the candidates, recursively. @param bits how many leading bits they share */
+/**
+ * Takes equally many from each half of the candidates, recursively.
+ * @param bits how many leading bits they share
+ */
 function pickBalanced(candidates: Ids, bits: number, count: number, random: Prng): number[] {
   if (candidates.size <= count || count <= 1) return candidates.sample(count, random)
   const middle = startOf(candidates.at(0) as number, bits) + 2 ** (BITS - bits - 1)

@@ -1,7 +1,9 @@
-// Finds the protocol that an experiment names: a built-in one, or the default export of a user's file.
+// Finds the protocol that an experiment names: a built-in one, or the default export of a user's
+// file.
 //
-// The file and its imports are compiled into one function, which is called again for each run. So no run sees the variables of another, and
-// `halley-dht/lab` is always the running lab, wherever the file lies. The function's arguments shadow the globals that would make a run irreproducible.
+// The file and its imports are compiled into one function, which is called again for each run. So
+// no run sees the variables of another, and `halley-dht/lab` is always the running lab, wherever
+// the file lies. The function's arguments shadow the globals that would make a run irreproducible.
 // That catches mistakes; it is no sandbox.
 import { createRequire, SourceMap } from 'node:module'
 import { basename } from 'node:path'
@@ -29,11 +31,18 @@ export interface LoadedProtocol {
   readonly protocol: typeof Peer
   /** The parameters that it declares, with their defaults. */
   readonly declared: Parameters
-  /** Runs code of the protocol. @param now the simulated time @throws an error that says where the protocol has failed */
+  /**
+   * Runs code of the protocol.
+   * @param now the simulated time
+   * @throws an error that says where the protocol has failed
+   */
   guard(work: () => void, now?: () => number, hangMs?: number): void
 }
 
-/** @param name the name of a built-in protocol, or the absolute path of a file @throws an error that names the file */
+/**
+ * @param name the name of a built-in protocol, or the absolute path of a file
+ * @throws an error that names the file
+ */
 export function findProtocol(name: string, given: Parameters = {}): LoadedProtocol {
   const builtIn = BUILT_IN.get(name)
   if (builtIn !== undefined) return { protocol: builtIn, declared: {}, guard: (work) => work() }
@@ -59,7 +68,10 @@ export function findProtocol(name: string, given: Parameters = {}): LoadedProtoc
 /** The methods of a protocol that the lab calls in only one kind of routing. */
 const RULES = { iterative: ['prefer', 'answer', 'accept'], recursive: ['nextHop'] } as const
 
-/** A warning if a protocol changes only the rules of a kind of routing that its lookups have not used. */
+/**
+ * A warning if a protocol changes only the rules of a kind of routing that its lookups have not
+ * used.
+ */
 export function idleRules(protocol: typeof Peer, used: ReadonlySet<string>): string | undefined {
   const base = BUILT_IN.get(protocol.family) ?? Peer
   const changed = (mode: keyof typeof RULES) =>
@@ -72,7 +84,10 @@ export function idleRules(protocol: typeof Peer, used: ReadonlySet<string>): str
   return `The protocol overrides ${names.join(', ')}, which the lab calls only in ${other} lookups, but those of the workload were ${mode}: set overlay.routing: ${other}.`
 }
 
-/** Node.js can give only a script a time limit, so the protocol is called from this one. The limit applies to all that the script calls. */
+/**
+ * Node.js can give only a script a time limit, so the protocol is called from this one. The limit
+ * applies to all that the script calls.
+ */
 const CALL = new Script('work()')
 
 function guardOf(path: string, map: string): LoadedProtocol['guard'] {
@@ -108,7 +123,10 @@ function placeOf(stack: string, map: string): string | undefined {
 
 const NAME = /^[A-Za-z][A-Za-z0-9_]*$/
 
-/** Makes the function `parameters` for one run: it notes the defaults in `declared`, and returns the experiment's values. */
+/**
+ * Makes the function `parameters` for one run: it notes the defaults in `declared`, and returns the
+ * experiment's values.
+ */
 function declarer(declared: Record<string, Parameter>, given: Parameters) {
   return (defaults: Parameters): Parameters => {
     const values = Object.entries(defaults).map(([name, value]) => {

@@ -1,5 +1,5 @@
-// Pastry for the overlay simulation: Kademlia's buckets with digits of b bits, and a leaf set, the nodes with the nearest ids. A key belongs to the node
-// whose id is numerically nearest.
+// Pastry for the overlay simulation: Kademlia's buckets with digits of b bits, and a leaf set, the
+// nodes with the nearest ids. A key belongs to the node whose id is numerically nearest.
 import type { Ids } from '../overlay/ids.ts'
 import { clockwise, type Space, sharedBits } from '../overlay/space.ts'
 import { Kademlia } from './kademlia.ts'
@@ -20,7 +20,10 @@ export class Pastry extends Kademlia {
     return leaves
   }
 
-  /** Whether a node belongs in the leaf set: counts the contacts between it and this node, on the shorter way around the circle. */
+  /**
+   * Whether a node belongs in the leaf set: counts the contacts between it and this node, on the
+   * shorter way around the circle.
+   */
   override isSibling(id: number): boolean {
     const { contacts } = this
     const [from, to] =
@@ -46,12 +49,16 @@ export class Pastry extends Kademlia {
 
   override onLookupStart(lookup: Lookup): void {
     super.onLookupStart(lookup)
-    // The nearest node that the lookup reaches may not have the key in its leaf set, so several nodes are asked.
+    // The nearest node that the lookup reaches may not have the key in its leaf set, so several
+    // nodes are asked.
     if (lookup.isRequest && this.settings.overlay.end === 'reached')
       lookup.width = Math.max(lookup.width, ALTERNATIVES)
   }
 
-  /** Once the key is within a node's leaf set, routing goes by number. Until then, a longer shared prefix takes precedence. */
+  /**
+   * Once the key is within a node's leaf set, routing goes by number. Until then, a longer shared
+   * prefix takes precedence.
+   */
   override nextHop(lookup: Lookup, silent: readonly number[]): number | undefined {
     const { siblings, b } = this.settings.overlay
     const state = lookup.state as { isInLeafSet?: boolean }

@@ -1,7 +1,10 @@
-// The interface between the overlay simulation (../overlay) and a protocol; docs/more/lab-protocols.md is its manual. A protocol is a subclass
-// of Peer, and each simulated node is an instance. The built-in protocols beside this file are such subclasses, like those of users.
+// The interface between the overlay simulation (../overlay) and a protocol;
+// docs/more/lab-protocols.md is its manual. A protocol is a subclass of Peer, and each simulated
+// node is an instance. The built-in protocols beside this file are such subclasses, like those of
+// users.
 //
-// The protocol decides whom a node knows and asks. The simulation delivers the messages, counts them, and judges the lookups.
+// The protocol decides whom a node knows and asks. The simulation delivers the messages, counts
+// them, and judges the lookups.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { type IdSet, type Ids, listOf } from '../overlay/ids.ts'
@@ -14,13 +17,19 @@ export interface Lookup<State = object> {
   readonly key: number
   /** The id of the node that started it. */
   readonly origin: number
-  /** `lookup`, `get` or `put` for the workload. The protocol names its own, such as `join`, `refresh` and `finger`. */
+  /**
+   * `lookup`, `get` or `put` for the workload. The protocol names its own, such as `join`,
+   * `refresh` and `finger`.
+   */
   readonly purpose: string
   /** Whether the purpose is `lookup` or `get`, or it is a part of such a lookup. */
   readonly isRequest: boolean
   /** When it began, on the clock of `now`. */
   readonly startedAt: number
-  /** The node with which it begins, such as the only one that a joining node knows. `iterate` and `forward` use it. */
+  /**
+   * The node with which it begins, such as the only one that a joining node knows. `iterate` and
+   * `forward` use it.
+   */
   readonly via: number | undefined
   /** For the protocol: what travels with the lookup. At first `{}`. */
   state: State
@@ -28,7 +37,10 @@ export interface Lookup<State = object> {
   // `onLookupStart` may change the following.
   /** Whether it is passed on from node to node. Otherwise its origin asks each node itself. */
   isRecursive: boolean
-  /** Whether the lookup ends as soon as a responsible node, or a holder of the object, has been reached. */
+  /**
+   * Whether the lookup ends as soon as a responsible node, or a holder of the object, has been
+   * reached.
+   */
   endsWhenReached: boolean
   /** Requests in flight on each path. */
   alpha: number
@@ -38,14 +50,19 @@ export interface Lookup<State = object> {
   width: number
   /** Contacts in an answer. */
   returned: number
-  /** Whether a node is asked again, for twice as many contacts, if all that it has named are silent. */
+  /**
+   * Whether a node is asked again, for twice as many contacts, if all that it has named are silent.
+   */
   asksAgain: boolean
 
   /** For `route`: runs an iterative lookup that begins with these nodes. */
   iterate(first: readonly number[]): void
   /** For `route`: passes the lookup on from node to node, by `nextHop`. */
   forward(): void
-  /** Ends it. @param found its result, if that is a list of nodes and not just the nodes that it has reached */
+  /**
+   * Ends it.
+   * @param found its result, if that is a list of nodes and not just the nodes that it has reached
+   */
   end(found?: readonly number[]): void
 
   /** False once it has ended. */
@@ -62,14 +79,20 @@ export interface Lookup<State = object> {
   readonly timeouts: number
   /** How long it took, once it has ended. */
   readonly ms: number
-  /** Global knowledge: the node that was nearest to the key at the start. Not for gets, puts and lookups that seek many nodes. */
+  /**
+   * Global knowledge: the node that was nearest to the key at the start. Not for gets, puts and
+   * lookups that seek many nodes.
+   */
   readonly nearest: number | undefined
   /** The nearest nodes that have answered it, the nearest first. */
   closest(count: number): number[]
 }
 
 export interface LookupOptions {
-  /** By default `maintenance`, or `part`. With `get` or `put` and the key of an object, it acts like those of the workload. */
+  /**
+   * By default `maintenance`, or `part`. With `get` or `put` and the key of an object, it acts like
+   * those of the workload.
+   */
   readonly purpose?: string
   /** A node to ask first, or besides the contacts. */
   readonly via?: number
@@ -96,7 +119,10 @@ export interface Message<Receiver, Reply> {
 
 /** Global knowledge, which no real node has. It costs neither time nor messages. */
 export interface Network {
-  /** The honest nodes that have joined and can be dialled. The nearest of them are responsible for a key. */
+  /**
+   * The honest nodes that have joined and can be dialled. The nearest of them are responsible for a
+   * key.
+   */
   readonly members: Ids
   /** The adversaries that are online and can be dialled. */
   readonly adversaries: Ids
@@ -148,7 +174,10 @@ export interface Seat {
   transmit(id: number, message: Message<Peer, unknown>, isOneWay: boolean): void
   /** Starts a lookup of a key at this node. */
   lookUp(key: number, options: LookupOptions): void
-  /** Runs a function at a time, and then at the interval `every`, unless that is 0. Returns a function that cancels it. */
+  /**
+   * Runs a function at a time, and then at the interval `every`, unless that is 0. Returns a
+   * function that cancels it.
+   */
   schedule(at: number, every: number, run: () => void): () => void
   /** Counts bytes that are not part of a simulated message. */
   charge(sent: number, received: number): void
@@ -167,7 +196,10 @@ export interface Seat {
 /** A value of a metric. Undefined: this node or lookup does not count. */
 export type Measured = number | boolean | undefined
 
-/** How many contacts a Chord node or a recursive lookup considers, because the best ones may have left. */
+/**
+ * How many contacts a Chord node or a recursive lookup considers, because the best ones may have
+ * left.
+ */
 export const ALTERNATIVES = 8
 /** The delay before a failed join is retried. */
 export const JOIN_AGAIN_MS = 10_000
@@ -185,7 +217,10 @@ export class Peer {
     Record<string, (lookup: never, origin: never, row: LookupRow) => Measured>
   > = {}
 
-  /** The id of a new node. If it is taken, the node gets the next free one. @param id the one that the lab has drawn */
+  /**
+   * The id of a new node. If it is taken, the node gets the next free one.
+   * @param id the one that the lab has drawn
+   */
   static chooseId(id: number, _isAdversary: boolean, _network: Network): number {
     return id
   }
@@ -201,7 +236,10 @@ export class Peer {
   readonly settings: Settings
   /** The routing table. */
   contacts: IdSet
-  /** In the space `predecessor`: the next nodes on the circle, in order. A lookup that has reached this node has found them. */
+  /**
+   * In the space `predecessor`: the next nodes on the circle, in order. A lookup that has reached
+   * this node has found them.
+   */
   successors: readonly number[] = []
 
   constructor(handle: Seat) {
@@ -215,7 +253,10 @@ export class Peer {
 
   // Rules of the routing table
 
-  /** Fills the table of one of the first nodes. @param _all the nodes that may be listed, usually including this one */
+  /**
+   * Fills the table of one of the first nodes.
+   * @param _all the nodes that may be listed, usually including this one
+   */
   fill(_all: Ids): void {}
 
   /** The contacts through which the node routes towards a key, in no order. */
@@ -228,7 +269,10 @@ export class Peer {
     return 0
   }
 
-  /** The node has heard from a node. @param _ms the round trip, if that node has answered a request */
+  /**
+   * The node has heard from a node.
+   * @param _ms the round trip, if that node has answered a request
+   */
   onContact(_id: number, _ms?: number): void {}
 
   /** A node has not answered. */
@@ -252,7 +296,10 @@ export class Peer {
     else lookup.iterate(this.closest(lookup.key, Math.max(lookup.width, this.settings.overlay.k)))
   }
 
-  /** Iterative: whom the node asks next. @param candidates those that may be asked, the nearest first */
+  /**
+   * Iterative: whom the node asks next.
+   * @param candidates those that may be asked, the nearest first
+   */
   prefer(_lookup: Lookup, candidates: readonly number[]): number {
     return candidates[0] as number
   }
@@ -272,7 +319,10 @@ export class Peer {
     return named
   }
 
-  /** Recursive: the node to which it passes a lookup on. Undefined ends the lookup here. @param silent those that it has tried in vain */
+  /**
+   * Recursive: the node to which it passes a lookup on. Undefined ends the lookup here.
+   * @param silent those that it has tried in vain
+   */
   nextHop(lookup: Lookup, silent: readonly number[]): number | undefined {
     const { k, b } = this.settings.overlay
     const digits = (id: number) => Math.floor(sharedBits(this.distance(lookup.key, id), 0) / b)
@@ -291,16 +341,25 @@ export class Peer {
 
   // Rules of membership
 
-  /** The node has come online, and has to call `joined`. By default it fills its table at no cost. @param _via a member, if there is one */
+  /**
+   * The node has come online, and has to call `joined`. By default it fills its table at no cost.
+   * @param _via a member, if there is one
+   */
   join(_via: number | undefined): void {
     this.fill(this.network.members)
     this.joined()
   }
 
-  /** The node is a member from now on: the place to start timers. @param _isFirst whether `fill` has given it its table, with all first nodes */
+  /**
+   * The node is a member from now on: the place to start timers.
+   * @param _isFirst whether `fill` has given it its table, with all first nodes
+   */
   start(_isFirst: boolean): void {}
 
-  /** The node leaves gracefully, and can still send messages. By default it tells its contacts, and hands its objects over. */
+  /**
+   * The node leaves gracefully, and can still send messages. By default it tells its contacts, and
+   * hands its objects over.
+   */
   leave(): void {
     for (const id of this.contacts) this.send(id, { run: (other) => other.onGoodbye(this.id) })
     const { replicas } = this.settings.overlay
@@ -342,7 +401,10 @@ export class Peer {
     return this.#handle.distance(key, id)
   }
 
-  /** The round trip that the node expects: the true one, or with `overlay.coordinates` an estimate, which is at first Infinity. */
+  /**
+   * The round trip that the node expects: the true one, or with `overlay.coordinates` an estimate,
+   * which is at first Infinity.
+   */
   roundTrip(id: number): number {
     return this.#handle.roundTrip(id)
   }
@@ -362,12 +424,17 @@ export class Peer {
     this.#handle.lookUp(key, options)
   }
 
-  /** A timer, which ends when the node leaves or joins again. Returns a function that cancels it. */
+  /**
+   * A timer, which ends when the node leaves or joins again. Returns a function that cancels it.
+   */
   after(ms: number, run: () => void): () => void {
     return this.#handle.schedule(this.now + ms, 0, run)
   }
 
-  /** Like `after`, but repeated, and stopped by `overlay.static`. @param firstAt a time like `now`; by default within one period */
+  /**
+   * Like `after`, but repeated, and stopped by `overlay.static`.
+   * @param firstAt a time like `now`; by default within one period
+   */
   every(ms: number, run: () => void, firstAt = this.now + ms * this.random.next()): () => void {
     if (!(ms > 0))
       throw new RangeError(`the period of a timer is ${ms}; allowed: milliseconds above 0`)
@@ -413,7 +480,8 @@ function prefersNearRoutes({ settings: { overlay } }: Peer): boolean {
 /**
  * The contact that is nearest to the key, if it is nearer than the node.
  * @param count how many contacts are considered
- * @param digits how many digits of the key a node has right; more digits take precedence over a smaller distance
+ * @param digits how many digits of the key a node has right; more digits take precedence over a
+ *   smaller distance
  */
 export function greedyHop(
   node: Peer,

@@ -1,5 +1,6 @@
-// The protocol `ring` of the overlay simulation: every node knows all others, with a delay. A key belongs to the nodes nearest to it by XOR. All nodes
-// share one list, which changes once the news of a join or departure has reached them all.
+// The protocol `ring` of the overlay simulation: every node knows all others, with a delay. A key
+// belongs to the nodes nearest to it by XOR. All nodes share one list, which changes once the news
+// of a join or departure has reached them all.
 import type { IdSet, Ids } from '../overlay/ids.ts'
 import { type Lookup, type Network, Peer } from './peer.ts'
 

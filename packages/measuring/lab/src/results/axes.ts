@@ -10,7 +10,10 @@ export interface Axis {
   readonly to?: number
   /** Whether the axis has only integers. */
   readonly isWhole?: boolean
-  /** Another unit for the x axis of the picture, and what to multiply the values with. The plot's CSV keeps the unit of `label`. */
+  /**
+   * Another unit for the x axis of the picture, and what to multiply the values with. The plot's
+   * CSV keeps the unit of `label`.
+   */
   readonly drawnAs?: { readonly label: string; readonly factor: number } | undefined
 }
 
@@ -75,7 +78,10 @@ function linearTicks(from: number, to: number, step: number): number[] {
   return Array.from({ length }, (_, at) => Number(((first + at) * step).toPrecision(12)))
 }
 
-/** The values themselves, if they are a short geometric series of integers, as in a sweep over 2, 4, 8 and 16. */
+/**
+ * The values themselves, if they are a short geometric series of integers, as in a sweep over 2, 4,
+ * 8 and 16.
+ */
 function geometricTicks(values: readonly number[]): number[] | undefined {
   const sorted = [...new Set(values)].sort((a, b) => a - b)
   const [first = 0, second = 0] = sorted

@@ -1,4 +1,5 @@
-// `halley lab compare`: compares two result folders variant by variant, pairing the runs that have the same seed.
+// `halley lab compare`: compares two result folders variant by variant, pairing the runs that have
+// the same seed.
 
 import about from '../../package.json' with { type: 'json' }
 import { LabError } from '../errors.ts'
@@ -22,7 +23,10 @@ export interface ComparedVariant {
   /** Seeds that both have. */
   readonly seeds: number
   readonly metrics: readonly ComparedMetric[]
-  /** The settings that differ between the folders, including where they ran (`on`) and the version (`halley`). */
+  /**
+   * The settings that differ between the folders, including where they ran (`on`) and the version
+   * (`halley`).
+   */
   readonly changed: readonly ChangedSetting[]
 }
 
@@ -38,7 +42,10 @@ export interface ComparedMetric {
   readonly after: Estimate
   /** From the first folder to the second. */
   readonly difference: Difference
-  /** Whether the difference is significant, at a family-wise level of 5 % over all metrics and variants. */
+  /**
+   * Whether the difference is significant, at a family-wise level of 5 % over all metrics and
+   * variants.
+   */
   readonly isBeyondChance: boolean
 }
 

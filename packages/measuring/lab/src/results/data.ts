@@ -1,5 +1,5 @@
-// The files that an experiment names, such as latency matrices and programs. A result folder has copies of them in `data`, and its
-// experiment.yaml finds those, so that it runs again anywhere.
+// The files that an experiment names, such as latency matrices and programs. A result folder has
+// copies of them in `data`, and its experiment.yaml finds those, so that it runs again anywhere.
 
 import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises'
 import { basename, isAbsolute, join, resolve } from 'node:path'
@@ -20,7 +20,10 @@ interface Copy {
   readonly hash: string
 }
 
-/** The copies, by the paths of the originals. The key type is `unknown`, so that any value of a setting can be looked up. */
+/**
+ * The copies, by the paths of the originals. The key type is `unknown`, so that any value of a
+ * setting can be looked up.
+ */
 export type Data = ReadonlyMap<unknown, Copy>
 
 const FOLDER = 'data'
@@ -54,7 +57,10 @@ async function contentOf(path: string, runs: readonly ExperimentRun[]): Promise<
   }
 }
 
-/** The files that the settings name. The experiment's reader has made their paths absolute, and no other value looks like one, except a phase's `name`. */
+/**
+ * The files that the settings name. The experiment's reader has made their paths absolute, and no
+ * other value looks like one, except a phase's `name`.
+ */
 function filesOf(settings: Settings): string[] {
   const found: string[] = []
   JSON.stringify(settings, (name, value) => {
@@ -91,8 +97,9 @@ export async function removeOldData(
 }
 
 /**
- * The text of an experiment for its result folder. The section `files` leads to the copies, and the title no longer depends on the file's
- * name. The paths in the settings stay as they are, because variants are named after them.
+ * The text of an experiment for its result folder. The section `files` leads to the copies, and the
+ * title no longer depends on the file's name. The paths in the settings stay as they are, because
+ * variants are named after them.
  */
 export function standalone(
   text: string,
@@ -106,7 +113,8 @@ export function standalone(
   const copies = [...files].flatMap(([written, path]) =>
     data.has(path) ? [[written, data.get(path)?.name]] : []
   )
-  // The text is edited in place, so that comments and layout stay. New sections go before the first, and an old `files` is replaced.
+  // The text is edited in place, so that comments and layout stay. New sections go before the
+  // first, and an old `files` is replaced.
   const newFiles = `files: ${JSON.stringify(Object.fromEntries(copies))}`
   const first = contents.items[0]?.key.range[0] ?? contents.range[0] + 1
   const oldFiles = section('files')

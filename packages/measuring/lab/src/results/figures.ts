@@ -1,5 +1,6 @@
-// Makes the plots that an experiment names, or else those usual in DHT papers, skipping any that would show nothing. A variant is one
-// configuration of the experiment, and a swept field is a setting that the variants vary. plot.ts draws the plots.
+// Makes the plots that an experiment names, or else those usual in DHT papers, skipping any that
+// would show nothing. A variant is one configuration of the experiment, and a swept field is a
+// setting that the variants vary. plot.ts draws the plots.
 import type { Expectation } from '../experiment/expectations.ts'
 import {
   isColumn,
@@ -101,7 +102,10 @@ function draftOf(
   return figure && { ...figure, note: `${figure.note} ${meansOf(variants)}` }
 }
 
-/** The swept fields that have numbers, or groups of values. Words, such as protocols, name what is compared. */
+/**
+ * The swept fields that have numbers, or groups of values. Words, such as protocols, name what is
+ * compared.
+ */
 function tunedFields(variants: readonly Variant[]): string[] {
   const values = variants.flatMap(({ swept }) => Object.entries(swept))
   const tuned = values.filter(
@@ -130,7 +134,10 @@ function divided(figure: Figure): Figure[] {
   }))
 }
 
-/** Plots a metric against a swept field: by default the numeric one with the most values. Without one, each variant has a row. */
+/**
+ * Plots a metric against a swept field: by default the numeric one with the most values. Without
+ * one, each variant has a row.
+ */
 function againstSweep(
   variants: readonly Labelled[],
   labels: Labels,
@@ -199,7 +206,10 @@ export function meansOf(variants: readonly Variant[]): string {
     : 'From one run each: several seeds would show what is chance.'
 }
 
-/** A swept value, in milliseconds, bytes or the like, and the unit in which it is written. Undefined if it is not numeric. */
+/**
+ * A swept value, in milliseconds, bytes or the like, and the unit in which it is written. Undefined
+ * if it is not numeric.
+ */
 function quantityOf(written = ''): { readonly value: number; readonly unit: string } | undefined {
   const count = readCount(written)
   if ('value' in count) return { value: count.value, unit: '' }
@@ -251,7 +261,8 @@ function namedAxis(variants: readonly Variant[], labels: Labels, path: string): 
   const names = [...groups].map(([value, [first]]) => {
     const { name, swept } = first as Variant
     const paths = Object.keys(swept)
-    // A variant's name ends with one word for each swept field, such as `routing=recursive`, and the experiment may label that word.
+    // A variant's name ends with one word for each swept field, such as `routing=recursive`, and
+    // the experiment may label that word.
     return labels.get(name.split(' ').at(paths.indexOf(path) - paths.length) ?? '') ?? value
   })
   return {
@@ -266,7 +277,10 @@ function scaleFor(values: readonly number[]): 'linear' | 'log' {
   return least > 0 && Math.max(...values) / least >= LOG_SCALE_RATIO ? 'log' : 'linear'
 }
 
-/** One series for each variant. One without points, whose lookups have all failed for example, stays in the legend. */
+/**
+ * One series for each variant. One without points, whose lookups have all failed for example, stays
+ * in the legend.
+ */
 function seriesOf(
   variants: readonly Labelled[],
   pointsOf: (variant: Variant) => Point[]
@@ -289,7 +303,10 @@ function curveOf({ results }: Variant, curve: keyof Curves): (Estimate | undefin
   })
 }
 
-/** Shares by hop count or bucket. Intervals are omitted if there are too many lines to tell them apart. */
+/**
+ * Shares by hop count or bucket. Intervals are omitted if there are too many lines to tell them
+ * apart.
+ */
 function shares(variants: readonly Labelled[], curve: 'hops' | 'stale'): Series[] {
   return seriesOf(variants, (variant) =>
     curveOf(variant, curve).flatMap((found, x) =>
@@ -324,7 +341,8 @@ function distribution(
       .map(({ x }) => x)
   )
   const least = Math.min(...values)
-  // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without requests, so the axis stays linear.
+  // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without
+  // requests, so the axis stays linear.
   const scale = curve === 'load' && least < 1 ? 'linear' : scaleFor(values)
   const { unit, factor } = unitFor(`${curve}.max`, largest)
   const series = seriesOf(variants, (variant) =>

@@ -1,15 +1,19 @@
 // Runs an experiment, and writes its result folder:
 //
-//   manifest.json            what was run, and a hash of each file; it appears last, so a folder that has it is complete
+//   manifest.json            what was run, and a hash of each file; it appears last, so a folder
+//                            that has it is complete
 //   experiment.yaml, data/   the experiment, and the files that it names
 //   lookups.jsonl            a line for each lookup; a large one is compressed: lookups.jsonl.gz
 //   nodes.jsonl              a line for each node
 //   rows.csv, failures.csv   what objects have measured, and why their handlers failed
 //   summary.csv              a row for each run, a column for each metric
 //   plots/, report.html      each plot as SVG, and its data as CSV
-//   machine.json, runs/      where and how fast it ran, and the data for resuming or extending it; not reproducible
-//   observations/            from a running network: each observation as it has arrived (../objects/journal.ts)
-//   interrupted/             from a running network: the results of earlier commands that were interrupted (live.ts)
+//   machine.json, runs/      where and how fast it ran, and the data for resuming or extending it;
+//                            not reproducible
+//   observations/            from a running network: each observation as it has arrived
+//                            (../objects/journal.ts)
+//   interrupted/             from a running network: the results of earlier commands that were
+//                            interrupted (live.ts)
 import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
@@ -53,7 +57,10 @@ export interface RunOptions {
   readonly on: Study['on']
   /** Overrides the runner that the settings select. Used for crawls. */
   readonly runner?: Runner
-  /** Further files of such a runner, by name, each in pieces, or undefined if the runner has written it. Called after the runs. */
+  /**
+   * Further files of such a runner, by name, each in pieces, or undefined if the runner has written
+   * it. Called after the runs.
+   */
   readonly files?: () => Readonly<Record<string, Iterable<string> | undefined>>
   /** Further sections of its report, as HTML. */
   readonly sections?: () => readonly string[]
@@ -78,9 +85,10 @@ const RUN_FORMAT = 4
 const LARGE_BYTES = 64_000_000
 
 /**
- * Executes the runs that the folder does not have yet, and writes the results of all runs. An interrupted measurement in a running network
- * gives the results that it has (`interrupted`).
- * @throws LabError, or the signal's reason; finished runs are kept, and the next call resumes from there
+ * Executes the runs that the folder does not have yet, and writes the results of all runs. An
+ * interrupted measurement in a running network gives the results that it has (`interrupted`).
+ * @throws LabError, or the signal's reason; finished runs are kept, and the next call resumes from
+ *   there
  */
 export async function runExperiment(experiment: Experiment, options: RunOptions): Promise<Study> {
   const { folder, on, runner, network } = options
@@ -156,7 +164,10 @@ async function complete(
   return study
 }
 
-/** Runs the tasks in this thread, one at a time, because runs with real nodes would disturb each other. */
+/**
+ * Runs the tasks in this thread, one at a time, because runs with real nodes would disturb each
+ * other.
+ */
 async function runHere(
   tasks: readonly Task[],
   progress: Progress,
@@ -181,7 +192,10 @@ async function runHere(
   }
 }
 
-/** A line for each data file. It has the name of the file's copy, so that the report is the same on every machine. */
+/**
+ * A line for each data file. It has the name of the file's copy, so that the report is the same on
+ * every machine.
+ */
 function summariesOf(tasks: readonly Task[], results: readonly Finished[], copies: Data): string[] {
   const lines = tasks.flatMap(({ settings }, at) =>
     (results[at]?.data ?? []).map(({ of, text }) => {
@@ -253,7 +267,10 @@ async function inspect({ folder, replace }: RunOptions, tasks: readonly Task[], 
   }
 }
 
-/** Removes the unfinished files of this command, and of killed ones. Another command may still be writing its own. */
+/**
+ * Removes the unfinished files of this command, and of killed ones. Another command may still be
+ * writing its own.
+ */
 async function removePartial(runs: string): Promise<void> {
   for (const name of (await readdir(runs)).filter((name) => name.endsWith(PARTIAL))) {
     const writer = Number(name.split('.').at(-2))

@@ -1,4 +1,5 @@
-// The words in plots: what a paper calls the metrics, fields and variants of an experiment. A name that is not listed is shown as it is.
+// The words in plots: what a paper calls the metrics, fields and variants of an experiment. A name
+// that is not listed is shown as it is.
 import type { Labels } from '../experiment/plots.ts'
 import { parts, percentileOf } from './metrics.ts'
 
@@ -141,7 +142,8 @@ export function variantLabels(
         : { words: [all[own.length + at] ?? ''], text: valueLabel(path, value, labels) }
     )
   ]
-  // A label replaces all parts that have its words. One for several words, such as `recursive alpha=3`, precedes those for each of them.
+  // A label replaces all parts that have its words. One for several words, such as
+  // `recursive alpha=3`, precedes those for each of them.
   for (const [key, text] of [...labels].sort(([one], [other]) => other.length - one.length)) {
     const wanted = key.split(/\s+/)
     const [first, ...others] = found.filter(({ words }) =>

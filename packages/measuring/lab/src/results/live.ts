@@ -1,4 +1,5 @@
-// Protects what a result folder has of a live network, which cannot be measured again. ../objects/journal.ts saves the observations.
+// Protects what a result folder has of a live network, which cannot be measured again.
+// ../objects/journal.ts saves the observations.
 import { existsSync } from 'node:fs'
 import { cp, mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,7 +9,8 @@ import { MANIFEST, RESULT_FILES } from './manifest.ts'
 import type { Finished } from './runs.ts'
 
 /**
- * Two commands in one folder would both continue the same run. The claim ends with the process at the latest.
+ * Two commands in one folder would both continue the same run. The claim ends with the process at
+ * the latest.
  * @returns a function that releases the folder
  */
 export async function claim(folder: string): Promise<() => Promise<void>> {
@@ -23,7 +25,8 @@ export async function claim(folder: string): Promise<() => Promise<void>> {
 }
 
 /**
- * Moves the results of an interrupted command into a subfolder, so that the next ones do not overwrite them.
+ * Moves the results of an interrupted command into a subfolder, so that the next ones do not
+ * overwrite them.
  * @param interrupted the date in their manifest
  * @returns a note for the user
  */

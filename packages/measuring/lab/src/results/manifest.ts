@@ -1,5 +1,5 @@
-// The format of manifest.json, the index of an experiment's result folder (folder.ts). `halley lab compare`, `halley lab why` and other
-// programs read it.
+// The format of manifest.json, the index of an experiment's result folder (folder.ts).
+// `halley lab compare`, `halley lab why` and other programs read it.
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +14,10 @@ import type { Warning } from './warnings.ts'
 export interface Manifest {
   readonly halley: string
   readonly on: Study['on']
-  /** The date at which a measurement in a running network was interrupted. The results are then partial. */
+  /**
+   * The date at which a measurement in a running network was interrupted. The results are then
+   * partial.
+   */
   readonly interrupted?: string
   readonly title: string
   readonly source?: string

@@ -1,7 +1,8 @@
-// The metrics of an experiment: their names in experiment files, summaries and comparisons, and how they are computed from the rows that a
-// run reports (../rows.ts). A name has one of these forms:
+// The metrics of an experiment: their names in experiment files, summaries and comparisons, and how
+// they are computed from the rows that a run reports (../rows.ts). A name has one of these forms:
 //
-//   latency.p99          a quantity with a statistic: mean, min, max, sd, or a percentile such as p50 or p99.9
+//   latency.p99          a quantity with a statistic: mean, min, max, sd, or a percentile such as
+//                        p50 or p99.9
 //   hops.share3          the share of the lookups with 3 hops, and likewise for other counts
 //   success              a share, which takes no statistic
 //   put.latency.p99      the same for one kind of request only: lookup, get or put
@@ -17,7 +18,10 @@ type Values = number | readonly number[] | undefined
 interface Quantity<Row> {
   readonly unit: 'ms' | 'bytes' | 'bytes/s' | '/s' | '%' | ''
   readonly text: string
-  /** Undefined if the row does not count. Without this function, the quantity is the row's column of the same name. */
+  /**
+   * Undefined if the row does not count. Without this function, the quantity is the row's column of
+   * the same name.
+   */
   of?(row: Row): Values
 }
 
@@ -106,7 +110,10 @@ const OF_NODES: Quantities<NodeRow> = {
 
 interface Share {
   readonly text: string
-  /** What a lookup contributes to the share, from 0 to 1; undefined if it does not count. Absent for the shares that Tally derives. */
+  /**
+   * What a lookup contributes to the share, from 0 to 1; undefined if it does not count. Absent for
+   * the shares that Tally derives.
+   */
   of?(row: LookupRow): boolean | number | undefined
 }
 
@@ -136,7 +143,10 @@ const SHARES: Readonly<Record<string, Share>> = {
   stale: { text: 'Routing table entries whose node is gone. `stale.bucket9`: in bucket 9 alone.' }
 }
 
-/** Per-second rates of a node. Their means are time-weighted: a node that stays for an hour counts as much as sixty that stay a minute. */
+/**
+ * Per-second rates of a node. Their means are time-weighted: a node that stays for an hour counts
+ * as much as sixty that stay a minute.
+ */
 const RATES = ['bandwidth', 'traffic']
 
 const COUNT = 'lookups'
@@ -198,7 +208,9 @@ export const METRICS: readonly (readonly [name: string, unit: string, text: stri
   )
 ]
 
-/** The error message for an unknown metric, with the valid names. Undefined if the metric exists. */
+/**
+ * The error message for an unknown metric, with the valid names. Undefined if the metric exists.
+ */
 export function metricFault(name: string): string | undefined {
   const { bare, quantity, statistic } = parts(name)
   if (bare === COUNT || Object.hasOwn(SHARES, bare) || /^stale\.bucket\d{1,3}$/.test(bare))
@@ -234,8 +246,8 @@ export function parts(name: string) {
 }
 
 /**
- * Formats a value: `622 ms`, `98.77 %`, `1.926 ± 0.004`. An interval that would pass a bound of the metric is given by its ends:
- * `96.3 % (90 to 100)`.
+ * Formats a value: `622 ms`, `98.77 %`, `1.926 ± 0.004`. An interval that would pass a bound of the
+ * metric is given by its ends: `96.3 % (90 to 100)`.
  *
  * @param within the half width of its confidence interval
  */
@@ -243,7 +255,10 @@ export function shown(name: string, value: number, within = 0): string {
   return formatted(value, within, readable(name, value), boundsOf(name, value))
 }
 
-/** Formats a difference, with its sign. That of two shares is in percentage points: `+2.1 ± 3.4 points`. */
+/**
+ * Formats a difference, with its sign. That of two shares is in percentage points:
+ * `+2.1 ± 3.4 points`.
+ */
 export function shownDifference(name: string, { mean, within = 0 }: Estimate): string {
   const { unit, factor } = readable(name, mean)
   const [, most] = boundsOf(name, Math.abs(mean))
@@ -289,14 +304,20 @@ function formatted(
   return `${withUnit(mean)} (${text(Math.max(from, figure - error))} to ${text(Math.min(to, figure + error))})`
 }
 
-/** The decimal places that show two significant digits, so that a small figure is not printed as 0. Beyond 12 are only rounding errors. */
+/**
+ * The decimal places that show two significant digits, so that a small figure is not printed as 0.
+ * Beyond 12 are only rounding errors.
+ */
 function decimalsOf(size: number): number {
   return Math.min(12, Math.max(0, 1 - Math.floor(Math.log10(size))))
 }
 
 type Interval = [low: number, high: number]
 
-/** The values that a metric can have. Only a user's own metrics can be negative, and no share of a whole exceeds 100 %. */
+/**
+ * The values that a metric can have. Only a user's own metrics can be negative, and no share of a
+ * whole exceeds 100 %.
+ */
 export function boundsOf(metric: string, mean: number): Interval {
   const { quantity, statistic } = parts(metric)
   const isOpen =
@@ -404,7 +425,10 @@ export class Tally {
     const byKind =
       kinds.length < 2 ? [] : kinds.flatMap((kind) => BY_KIND.map((name) => `${kind}.${name}`))
     const all = new Set([...ALWAYS, ...byKind, ...names])
-    /** The sorted values of each quantity. `#metric` fills this, and `#curves` relies on it for the quantities in ALWAYS. */
+    /**
+     * The sorted values of each quantity. `#metric` fills this, and `#curves` relies on it for the
+     * quantities in ALWAYS.
+     */
     const sorted = new Map<string, Float64Array>()
     const metrics: Record<string, number> = {}
     const samples: Record<string, number> = {}
@@ -476,7 +500,10 @@ export class Tally {
   }
 }
 
-/** The lookups of one kind, stored by column: a million rows as objects would take ten times the memory. */
+/**
+ * The lookups of one kind, stored by column: a million rows as objects would take ten times the
+ * memory.
+ */
 class LookupColumns {
   readonly numbers: Columns = {}
   /** For each share: what the lookups have contributed, and how many of them count. */

@@ -1,5 +1,5 @@
-// Plots a column of the rows that objects have measured: numbers as a CDF, other values by their shares, or the mean against another column.
-// The rows of all seeds are pooled.
+// Plots a column of the rows that objects have measured: numbers as a CDF, other values by their
+// shares, or the mean against another column. The rows of all seeds are pooled.
 import type { Expectation } from '../experiment/expectations.ts'
 import type { Labels, Plot } from '../experiment/plots.ts'
 import type { Cell, ObjectRow } from '../rows.ts'
@@ -18,7 +18,10 @@ type Draft = Omit<Figure, 'name' | 'title'>
 const STEPS = 400
 /** More different numbers on an x axis are grouped into this many intervals. */
 const INTERVALS = 30
-/** The most frequent texts of a column that get a place on an axis, and the most columns that are plotted unasked. */
+/**
+ * The most frequent texts of a column that get a place on an axis, and the most columns that are
+ * plotted unasked.
+ */
 const MAX_NAMES = 12
 const NAME_LENGTH = 20
 
@@ -137,7 +140,10 @@ function against(variants: readonly Labelled[], labels: Labels, of: string, by: 
   }
 }
 
-/** The rows of one run that have both columns. Times count from its first row, so that runs can be pooled. */
+/**
+ * The rows of one run that have both columns. Times count from its first row, so that runs can be
+ * pooled.
+ */
 function pairsOf(rows: readonly ObjectRow[], of: string, by: string): { x: Cell; y: number }[] {
   const start = isTime(by) ? (numbersOf(rows, by)[0] ?? 0) : 0
   return rows.flatMap((row) => {

@@ -1,4 +1,5 @@
-// Turns what objects have measured (../objects/collector.ts) into metrics, warnings and tables. object-figures.ts plots it.
+// Turns what objects have measured (../objects/collector.ts) into metrics, warnings and tables.
+// object-figures.ts plots it.
 import type { Cell, FailureRow, ObjectResults, ObjectRow } from '../rows.ts'
 import { type Digest, parts, percentileOf, statisticOf } from './metrics.ts'
 import { sum } from './statistics.ts'

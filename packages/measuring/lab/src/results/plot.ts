@@ -1,7 +1,8 @@
-// Draws one plot as SVG for a column of a paper: lines, bars or points with confidence intervals, and published values beside them.
+// Draws one plot as SVG for a column of a paper: lines, bars or points with confidence intervals,
+// and published values beside them.
 //
-// Lengths are points (1/72 inch). The file uses plain attributes only, so that any viewer and any converter to PDF shows it alike.
-// styles.ts decides how the series differ.
+// Lengths are points (1/72 inch). The file uses plain attributes only, so that any viewer and any
+// converter to PDF shows it alike. styles.ts decides how the series differ.
 import { element, type SvgElement, svgText } from '@halley/drawing'
 import { type Axis, type Scale, scaleOf } from './axes.ts'
 import { sum } from './statistics.ts'
@@ -25,7 +26,10 @@ export interface Point {
   readonly high?: number
   /** No line leads to it from the point before. */
   readonly isAfterGap?: boolean
-  /** In a plot of two metrics: the confidence interval of `x`, the variant, and how good its trade-off is. */
+  /**
+   * In a plot of two metrics: the confidence interval of `x`, the variant, and how good its
+   * trade-off is.
+   */
   readonly xInterval?: { readonly low: number; readonly high: number } | undefined
   readonly variant?: string
   readonly rank?: 'best of all' | 'best of its series' | 'beaten' | 'fails more'
@@ -51,7 +55,10 @@ export interface Figure {
   readonly x: Axis
   readonly y: Axis
   readonly series: readonly Series[]
-  /** What distinguishes the points of a series. Each has a number, and a key below the plot explains it. */
+  /**
+   * What distinguishes the points of a series. Each has a number, and a key below the plot explains
+   * it.
+   */
   readonly settings?: readonly string[]
 }
 
@@ -85,7 +92,10 @@ type Place = readonly [across: number, down: number]
 /** Where a value is drawn. @param aside points by which it is moved along the x axis */
 type Placer = (x: number, y: number, aside?: number) => Place
 
-/** Returns the figure as SVG. It chooses the scales, lays out the legend and the frame, and then draws axes, series and expected values. */
+/**
+ * Returns the figure as SVG. It chooses the scales, lays out the legend and the frame, and then
+ * draws axes, series and expected values.
+ */
 export function draw(given: Figure): string {
   const figure = inDrawnUnit(given)
   const { x, y, kind, title } = figure
@@ -281,7 +291,10 @@ function curve(
   ]
 }
 
-/** A beaten trade-off has an open marker, a failing one a cross, and one of the best of all has a ring. */
+/**
+ * A beaten trade-off has an open marker, a failing one a cross, and one of the best of all has a
+ * ring.
+ */
 function marksOf(point: Point, style: Style, place: Placer): SvgElement[] {
   const { x, y, xInterval, rank } = point
   const { colour, shape } = style
@@ -338,7 +351,10 @@ function bracket(isLower: boolean, isRows: boolean): string {
   return isRows ? `m${arm}-4.5h${-arm}v9h${arm}` : `m-4.5 ${-arm}v${arm}h9v${-arm}`
 }
 
-/** The legend, above the plot. Each group of entries begins a row. A single series has no entry, unless expected values are drawn beside it. */
+/**
+ * The legend, above the plot. Each group of entries begins a row. A single series has no entry,
+ * unless expected values are drawn beside it.
+ */
 function legend(series: readonly Series[], groups: readonly Group[], kind: Figure['kind']) {
   const expected = series.flatMap((one) => one.expected ?? [])
   const signs = new Map(

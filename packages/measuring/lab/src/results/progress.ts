@@ -1,5 +1,6 @@
-// Estimates an experiment's progress and remaining time. Runs can differ in size a thousandfold when the number of nodes is swept, so each
-// is weighted by the number of requests that it will simulate.
+// Estimates an experiment's progress and remaining time. Runs can differ in size a thousandfold
+// when the number of nodes is swept, so each is weighted by the number of requests that it will
+// simulate.
 import { steadyMs } from '@halley/clock'
 import type { Settings } from '../experiment/settings.ts'
 import type { Finished, Task } from './runs.ts'
@@ -70,7 +71,10 @@ export class Progress {
   }
 }
 
-/** A run's estimated work: its lookups, including routing table refreshes, plus a setup cost for each node. */
+/**
+ * A run's estimated work: its lookups, including routing table refreshes, plus a setup cost for
+ * each node.
+ */
 export function sizeOf({ nodes, phases, overlay, churn }: Settings): number {
   const isMoving =
     churn.sessions.distribution !== 'none' || churn.rate !== undefined || churn.trace !== undefined

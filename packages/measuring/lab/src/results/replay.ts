@@ -1,7 +1,9 @@
-// Animated diagrams of single lookups for an experiment's report (report.ts): the key space as a circle, and the requests that cross it.
+// Animated diagrams of single lookups for an experiment's report (report.ts): the key space as a
+// circle, and the requests that cross it.
 //
-// The key is at the top. A circle drawn to scale would show nothing, because a lookup quickly halves its distance ten times. So the scale is
-// logarithmic. Distance is the protocol's own: clockwise for Chord, and otherwise XOR, which also orders Pastry's prefixes.
+// The key is at the top. A circle drawn to scale would show nothing, because a lookup quickly
+// halves its distance ten times. So the scale is logarithmic. Distance is the protocol's own:
+// clockwise for Chord, and otherwise XOR, which also orders Pastry's prefixes.
 import { element, escaped, pointAt, svgText } from '@halley/drawing'
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupRow, NodeRow, StepRow } from '../rows.ts'
@@ -154,12 +156,14 @@ function placer(
 ): (id: string) => readonly [x: number, y: number] {
   const isCircle = overlay.protocol === 'chord'
   const target = position(key)
-  // A lookup halves its distance about log2(nodes) times. The scale has room for two more, for nodes that are unusually near.
+  // A lookup halves its distance about log2(nodes) times. The scale has room for two more, for
+  // nodes that are unusually near.
   const halvings = Math.log2(nodes) + 2
   return (id) => {
     const own = position(id)
     const distance = isCircle ? (target - own + SPACE) % SPACE : (own ^ target) >>> 0
-    // 0 at the key, and 1 at the largest distance. `turn` is the angle, as a share of the full circle.
+    // 0 at the key, and 1 at the largest distance. `turn` is the angle, as a share of the full
+    // circle.
     const depth = distance === 0 ? 0 : Math.max(0, 1 + Math.log2(distance / SPACE) / halvings)
     const turn = isCircle ? -depth : own > target ? depth / 2 : -depth / 2
     return pointAt(turn, RADIUS, CENTRE)
@@ -173,7 +177,10 @@ function position(id: string): number {
   return Number.parseInt(id.slice(0, 8).padEnd(8, '0'), 16)
 }
 
-/** The animation script. A line grows during the first half of its request, and waits for the answer in the second. Without the script, the diagrams show completed lookups. */
+/**
+ * The animation script. A line grows during the first half of its request, and waits for the answer
+ * in the second. Without the script, the diagrams show completed lookups.
+ */
 export const PLAYER = `
 for (const figure of document.querySelectorAll('.replay')) {
   const [button, time, shown, controls] = ['button', 'input', 'output', 'div'].map((name) => figure.querySelector(name))

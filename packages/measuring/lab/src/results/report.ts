@@ -1,5 +1,5 @@
-// Writes an experiment's report.html: one self-contained HTML page that works offline, in light and dark mode, and in print. The plots need
-// no script.
+// Writes an experiment's report.html: one self-contained HTML page that works offline, in light and
+// dark mode, and in print. The plots need no script.
 import { element, escaped, svgText } from '@halley/drawing'
 import { originOf } from '../experiment/expectations.ts'
 import { meansOf } from './figures.ts'
@@ -164,7 +164,9 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
   )
 }
 
-/** With one variant, shows a lookup of each kind. With several, shows ordinary and failed lookups. */
+/**
+ * With one variant, shows a lookup of each kind. With several, shows ordinary and failed lookups.
+ */
 function replays(variants: readonly Variant[]): string {
   const shown = variants.slice(0, MAX_REPLAYED).flatMap(({ name, settings, results }) => {
     const { nodes = [], lookups = [] } = results[0]?.scene ?? {}

@@ -1,11 +1,13 @@
-// Executes one run of an experiment (one variant with one seed), and stores its results. Runs are stored separately, so that an experiment
-// can be resumed after an interruption, or extended later:
+// Executes one run of an experiment (one variant with one seed), and stores its results. Runs are
+// stored separately, so that an experiment can be resumed after an interruption, or extended later:
 //
 //   runs/ID.lookups.gz     its rows, as they appear in lookups.jsonl
 //   runs/ID.nodes.gz       the same for nodes.jsonl
-//   runs/ID.json           its metrics, curves and objects' rows; it appears last, so a run counts only if it is complete
+//   runs/ID.json           its metrics, curves and objects' rows; it appears last, so a run counts
+//                          only if it is complete
 //
-// The id is a hash of everything that determines the result: the version of Halley, the variant, its settings, the seed and the data files.
+// The id is a hash of everything that determines the result: the version of Halley, the variant,
+// its settings, the seed and the data files.
 import {
   closeSync,
   createReadStream,
@@ -150,7 +152,10 @@ export function failureOf({ variant, seed }: Task, error: unknown): LabError {
   )
 }
 
-/** The stored result of a run, or undefined. If the experiment now asks for other metrics than it did then, they are computed from the run's rows. */
+/**
+ * The stored result of a run, or undefined. If the experiment now asks for other metrics than it
+ * did then, they are computed from the run's rows.
+ */
 export async function findFinished(task: Task): Promise<Finished | undefined> {
   const file = join(task.folder, `${task.id}.json`)
   if (!existsSync(file)) return undefined
@@ -186,7 +191,10 @@ async function* readRows<Row>(file: string): AsyncGenerator<Row> {
 
 const CHUNK = 1_000_000
 
-/** Writes compressed lines. The writes are synchronous, because a simulated run may not yield to the event loop before it ends. */
+/**
+ * Writes compressed lines. The writes are synchronous, because a simulated run may not yield to the
+ * event loop before it ends.
+ */
 class RowWriter {
   bytes = 0
   readonly #file: number

@@ -1,9 +1,14 @@
-// The statistics of the lab's reports: means, percentiles, and confidence intervals and significance tests for small samples.
+// The statistics of the lab's reports: means, percentiles, and confidence intervals and
+// significance tests for small samples.
 //
-// Intervals and comparisons are across runs with different seeds. The lookups of one run share a network, so they are not independent of
-// each other: their number would make every interval too narrow.
+// Intervals and comparisons are across runs with different seeds. The lookups of one run share a
+// network, so they are not independent of each other: their number would make every interval too
+// narrow.
 
-/** The mean of several runs, and the half width of its 95 % confidence interval. A single run has no interval. */
+/**
+ * The mean of several runs, and the half width of its 95 % confidence interval. A single run has no
+ * interval.
+ */
 export interface Estimate {
   /** The mean over the runs. */
   readonly mean: number
@@ -41,12 +46,16 @@ export function quantile(sorted: ArrayLike<number>, share: number): number {
 
 export function estimate(runs: readonly number[]): Estimate {
   if (runs.length < 2) return { mean: mean(runs) }
-  // Equal values are returned as they are, because summing would round: the mean of 0.1, 0.1 and 0.1 comes out above 0.1.
+  // Equal values are returned as they are, because summing would round: the mean of 0.1, 0.1 and
+  // 0.1 comes out above 0.1.
   if (runs.every((one) => one === runs[0])) return { mean: runs[0] as number, within: 0 }
   return { mean: mean(runs), within: halfWidth(deviation(runs), runs.length) }
 }
 
-/** How many runs with the same deviation give an interval whose half width is below `margin`. Undefined if `most` are too few. */
+/**
+ * How many runs with the same deviation give an interval whose half width is below `margin`.
+ * Undefined if `most` are too few.
+ */
 export function runsNeeded(
   runs: readonly number[],
   margin: number,
@@ -81,8 +90,8 @@ export function pairedDifference(ours: readonly number[], theirs: readonly numbe
 }
 
 /**
- * Which differences are significant at a family-wise level of 5 % (Holm's method). Testing each at 5 % would give one false positive in
- * twenty.
+ * Which differences are significant at a family-wise level of 5 % (Holm's method). Testing each at
+ * 5 % would give one false positive in twenty.
  */
 export function significant(differences: readonly Difference[]): ReadonlySet<Difference> {
   const tested = differences
@@ -103,7 +112,10 @@ function studentBound(freedom: number): number {
   return high
 }
 
-/** The share of Student's distribution between -t and t, for whole degrees of freedom (Abramowitz and Stegun, 26.7.3 and 26.7.4). */
+/**
+ * The share of Student's distribution between -t and t, for whole degrees of freedom (Abramowitz
+ * and Stegun, 26.7.3 and 26.7.4).
+ */
 function studentWithin(t: number, freedom: number): number {
   const angle = Math.atan(t / Math.sqrt(freedom))
   const odd = freedom % 2

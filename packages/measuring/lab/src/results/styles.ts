@@ -1,8 +1,11 @@
-// How the series of a plot (plot.ts) differ, and what its legend has to say. They differ in lightness, dashes and markers, so they can be
-// told apart in grey print. Many series get styles that follow their names, which keeps the legend short:
+// How the series of a plot (plot.ts) differ, and what its legend has to say. They differ in
+// lightness, dashes and markers, so they can be told apart in grey print. Many series get styles
+// that follow their names, which keeps the legend short:
 //
-//   a grid, such as 3 variants × 4 values     colours for one of the two, dashes and markers for the other: 7 entries instead of 12
-//   the values of one field                   a scale from dark to light, and the field is named once
+//   a grid, such as 3 variants × 4 values     colours for one of the two, dashes and markers for
+//                                             the other: 7 entries instead of 12
+//   the values of one field                   a scale from dark to light, and the field is named
+//                                             once
 
 export interface Style {
   readonly colour: string
@@ -60,7 +63,10 @@ export function stylesOf(series: readonly Named[]): Styled {
   return { styles, groups: [isScale ? titled(entries) : { title: '', entries }] }
 }
 
-/** Colours for one part of the names, and patterns for the rest. Undefined if that would not shorten the legend. */
+/**
+ * Colours for one part of the names, and patterns for the rest. Undefined if that would not shorten
+ * the legend.
+ */
 function gridOf(series: readonly Named[]): Styled | undefined {
   const [best] = (series[0]?.parts ?? [])
     .map((_, at) => {

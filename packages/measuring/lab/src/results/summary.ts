@@ -1,5 +1,6 @@
-// Aggregates the runs of an experiment: the table of all runs, each variant's means over its seeds, and the check of expectations. A
-// variant is one configuration, and an expectation is a value that the experiment file predicts for a metric.
+// Aggregates the runs of an experiment: the table of all runs, each variant's means over its seeds,
+// and the check of expectations. A variant is one configuration, and an expectation is a value that
+// the experiment file predicts for a metric.
 import type { Expectation } from '../experiment/expectations.ts'
 import type { Place } from '../experiment/limits.ts'
 import type { Experiment, ExperimentRun } from '../experiment/read.ts'
@@ -43,7 +44,10 @@ export interface Study {
   readonly version: string
   /** A line for each data file, which says what the runs have taken from it. */
   readonly data?: readonly string[]
-  /** Set if a measurement in a running network was interrupted: the date. `variants` has the runs until then. */
+  /**
+   * Set if a measurement in a running network was interrupted: the date. `variants` has the runs
+   * until then.
+   */
   readonly interrupted?: string
   /** What the results owe to earlier commands, and what they lack. */
   readonly caveats?: readonly string[]
@@ -140,8 +144,9 @@ export interface Verdict {
   /** Whether the whole interval is within the bounds. With one seed: whether its value is. */
   readonly isMet: boolean
   /**
-   * If it is undecided: how many seeds in all would decide it, if mean and deviation stay as they are. After one seed: how many give an interval at all.
-   * Undefined if the mean is too near to a bound for any number of seeds that the lab runs.
+   * If it is undecided: how many seeds in all would decide it, if mean and deviation stay as they
+   * are. After one seed: how many give an interval at all. Undefined if the mean is too near to a
+   * bound for any number of seeds that the lab runs.
    */
   readonly seedsNeeded?: number
 }
@@ -196,7 +201,10 @@ export function seedsAdvice({ outcome, found, seedsNeeded }: Verdict): string {
     : `about ${seedsNeeded} seeds would decide it`
 }
 
-/** summary.csv: a row for each run, with the swept values as they are written, and an empty cell for what was not measured. */
+/**
+ * summary.csv: a row for each run, with the swept values as they are written, and an empty cell for
+ * what was not measured.
+ */
 export function csvOf(variants: readonly Variant[]): string {
   const results = variants.flatMap((one) => one.results)
   const swept = [...new Set(variants.flatMap((one) => Object.keys(one.swept)))]
@@ -220,8 +228,8 @@ export function tableOf(rows: readonly (readonly (string | number | undefined)[]
 }
 
 /**
- * Where a formula could begin. In many countries a spreadsheet splits at semicolons. It then ignores
- * our quotes, and so finds the start of a cell in the middle of ours.
+ * Where a formula could begin. In many countries a spreadsheet splits at semicolons. It then
+ * ignores our quotes, and so finds the start of a cell in the middle of ours.
  */
 const FORMULA_START = /(?<=^|[;\t\r\n])(?=[^\S\t\r\n]*"*[=+\-@＝＋－＠])|^(?=[\t\r])/g
 const NEGATIVE_NUMBER = /^-\d+(\.\d+)?(e[+-]?\d+)?$/

@@ -9,7 +9,10 @@ export interface Tag {
 
 /** From a point to the middle of its tag: outside the ring of a best trade-off. */
 const DISTANCE = 7.5
-/** In eighths of a turn, clockwise from the right. The corners come first, because intervals cross the sides. */
+/**
+ * In eighths of a turn, clockwise from the right. The corners come first, because intervals cross
+ * the sides.
+ */
 const DIRECTIONS = [7, 5, 1, 3, 6, 0, 4, 2]
 
 /** Moves each tag from its point to the middle of its baseline, on the side with the most room. */

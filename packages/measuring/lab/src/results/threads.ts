@@ -1,5 +1,5 @@
-// Runs the simulations of a lab experiment on several worker threads (thread.ts). The largest start first, so that all threads finish at
-// about the same time.
+// Runs the simulations of a lab experiment on several worker threads (thread.ts). The largest start
+// first, so that all threads finish at about the same time.
 import { Worker } from 'node:worker_threads'
 import { DataError } from '../errors.ts'
 import { isProtocolFile } from '../experiment/settings.ts'
@@ -54,7 +54,8 @@ function runOn(
     else if ('finished' in message) resolve(message.finished)
     else fail('refusal' in message ? new DataError(message.refusal) : message.error)
   }
-  // Terminating a thread in the middle of compression would crash the process, so the thread is asked to stop instead.
+  // Terminating a thread in the middle of compression would crash the process, so the thread is
+  // asked to stop instead.
   const stop = () => worker.postMessage(null)
   stopped.addEventListener('abort', stop)
   worker.on('message', onMessage).on('error', fail)

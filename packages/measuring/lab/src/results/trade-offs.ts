@@ -1,6 +1,7 @@
-// Plots one metric against another, with a point for each variant. A point is a best trade-off if no other
-// is at least as good in both metrics, and better in one: the Pareto front. Giving up is fast and
-// cheap, so a variant whose lookups fail more often than those of the others does not compete.
+// Plots one metric against another, with a point for each variant. A point is a best trade-off if
+// no other is at least as good in both metrics, and better in one: the Pareto front. Giving up is
+// fast and cheap, so a variant whose lookups fail more often than those of the others does not
+// compete.
 import type { Labels } from '../experiment/plots.ts'
 import type { Axis } from './axes.ts'
 import { metricLabel, variantLabels } from './labels.ts'
@@ -25,7 +26,8 @@ type Place = Pick<Point, 'x' | 'y'>
 
 /**
  * Undefined if no variant has both metrics.
- * @param tuned the swept fields whose values are the points of a series. The others divide the series
+ * @param tuned the swept fields whose values are the points of a series. The others divide the
+ *   series
  */
 export function tradeOffs(
   variants: readonly Variant[],
@@ -88,7 +90,10 @@ function successOf(variant: Variant): number | undefined {
   return estimateOf(variant, 'success')?.mean
 }
 
-/** The `success` that a variant needs to compete. None is needed if an axis already charges for failures. */
+/**
+ * The `success` that a variant needs to compete. None is needed if an axis already charges for
+ * failures.
+ */
 function leastSuccess(variants: readonly Variant[], { x, y }: Metrics): number {
   const hasPenalty = variants.every(({ settings }) =>
     settings.phases.every(({ measured, workload }) => !measured || workload.failed !== undefined)

@@ -1,5 +1,6 @@
-// Finds the reasons not to trust the results of an experiment: a metric that still drifts, a percentile of too few values, settings that differ between the
-// overlay model and whole nodes (the two "depths"), and what the runners have reported, such as a busy machine.
+// Finds the reasons not to trust the results of an experiment: a metric that still drifts, a
+// percentile of too few values, settings that differ between the overlay model and whole nodes (the
+// two "depths"), and what the runners have reported, such as a busy machine.
 import { copiesOf } from '../experiment/limits.ts'
 import type { Plot } from '../experiment/plots.ts'
 import type { Phase, Settings } from '../experiment/settings.ts'
@@ -13,7 +14,11 @@ import { columnsOf, metricsOf, type Study, type Variant } from './summary.ts'
 import { FOLLOWED_METRICS, type Followed, meanTimeline } from './timeline.ts'
 
 export interface Warning {
-  /** `depths`: variants are simulated in ways that do not compare, or a field has no effect. `drift`: a metric was still changing. `samples`: values are missing or too few. `run`: something else happened in a run. */
+  /**
+   * `depths`: variants are simulated in ways that do not compare, or a field has no effect.
+   * `drift`: a metric was still changing. `samples`: values are missing or too few. `run`:
+   * something else happened in a run.
+   */
   readonly kind: 'depths' | 'drift' | 'samples' | 'run'
   /** The names of the variants that it applies to. */
   readonly variants: readonly string[]
@@ -21,7 +26,10 @@ export interface Warning {
   readonly text: string
 }
 
-/** A drift is reported if it exceeds `errors` standard errors, and also `share` of the metric's mean. For `success`, the second bound is absolute. */
+/**
+ * A drift is reported if it exceeds `errors` standard errors, and also `share` of the metric's
+ * mean. For `success`, the second bound is absolute.
+ */
 const DRIFT = { errors: 4, share: 0.1, success: 0.02 }
 /** With fewer parts of a phase (timeline.ts) that have lookups, noise cannot be estimated. */
 const MIN_PARTS = 12
@@ -84,7 +92,10 @@ export function warningsOf(study: Study): Warning[] {
   return [...caveats.map((text): Warning => ({ kind: 'run', variants: all, text })), ...ofVariants]
 }
 
-/** Why results of real local nodes may differ from simulated ones. Unlike a warning, that is no fault. */
+/**
+ * Why results of real local nodes may differ from simulated ones. Unlike a warning, that is no
+ * fault.
+ */
 export function notesOf({
   on,
   variants
@@ -94,7 +105,10 @@ export function notesOf({
     : []
 }
 
-/** Why an experiment with measuring objects has not measured what it was to. Unlike a warning, this fails the command. */
+/**
+ * Why an experiment with measuring objects has not measured what it was to. Unlike a warning, this
+ * fails the command.
+ */
 export function shortfallOf(study: Study): string | undefined {
   const [failed] = study.variants.flatMap(({ name, results }) =>
     results.flatMap(({ seed, metrics, objects }) =>
@@ -150,7 +164,10 @@ function ignoredInNetwork({ name }: Variant, { experiment }: Study): Finding[] {
     : [{ kind: 'depths', text: `A running network ignores ${ignored.join(', ')}.` }]
 }
 
-/** What a variant does not share with those of the other depth, although the file may look as if it did. */
+/**
+ * What a variant does not share with those of the other depth, although the file may look as if it
+ * did.
+ */
 function depthsDiffer({ name, settings }: Variant, { experiment, variants }: Study): Finding[] {
   const texts: string[] = []
   const ignored = experiment.ignored?.get(name) ?? []
@@ -208,7 +225,8 @@ function adviceFor(
 ): string {
   if (failures + joins > 0)
     return 'The network is not steady after its failures or joins, so the results depend on the duration.'
-  // Unless objects are stored again, or their holders come back, the only steady state is that all are lost.
+  // Unless objects are stored again, or their holders come back, the only steady state is that all
+  // are lost.
   const canDecay = workload.objects > 0 && workload.republish === 0 && churn.identity === 'new'
   if (!canDecay || !drift.startsWith('success falls'))
     return 'The network has not settled: give it a longer warm-up (warmup, or a phase with measured: no).'
@@ -220,8 +238,9 @@ function adviceFor(
 }
 
 /**
- * Compares the first and the last third of the parts. The lookups of a part share a network, so its mean counts as one value (batch means).
- * Noise is estimated from the differences between neighbouring parts, which a trend hardly raises.
+ * Compares the first and the last third of the parts. The lookups of a part share a network, so its
+ * mean counts as one value (batch means). Noise is estimated from the differences between
+ * neighbouring parts, which a trend hardly raises.
  */
 export function driftOf(metric: Followed, parts: readonly (number | null)[]): string | undefined {
   const values = parts.filter((part) => part !== null)

@@ -1,4 +1,5 @@
-// `halley lab why`: explains one lookup. Repeats its run with the same seed, traces that lookup, and describes it in plain sentences.
+// `halley lab why`: explains one lookup. Repeats its run with the same seed, traces that lookup,
+// and describes it in plain sentences.
 import { resolve } from 'node:path'
 import about from '../../package.json' with { type: 'json' }
 import { LabError } from '../errors.ts'

@@ -1,11 +1,13 @@
-// Reads a date as spreadsheets and databases write it. `Date.parse` would use this machine's time zone,
-// accept the 30th of February, and guess whether the day or the month comes first.
+// Reads a date as spreadsheets and databases write it. `Date.parse` would use this machine's time
+// zone, accept the 30th of February, and guess whether the day or the month comes first.
 
 /** Which comes first in 01/02/2024. */
 export type DateOrder = 'day' | 'month'
 
 interface WrittenDate {
-  /** Milliseconds since 1970 in each order, if there is such a date. Both are equal for 2024-01-31. */
+  /**
+   * Milliseconds since 1970 in each order, if there is such a date. Both are equal for 2024-01-31.
+   */
   readonly ms: Readonly<Record<DateOrder, number | undefined>>
   readonly hasDots: boolean
   /** A year of two digits is from 1970 to 2069. */
@@ -15,7 +17,9 @@ interface WrittenDate {
 const MONTHS =
   'january february march april may june july august september october november december'.split(' ')
 
-/** Three parts, the first separator and the time: `2024-01-31`, `31.1.2024`, `jan 31, 2024 2:30 pm`. */
+/**
+ * Three parts, the first separator and the time: `2024-01-31`, `31.1.2024`, `jan 31, 2024 2:30 pm`.
+ */
 const DAY =
   /^([a-z]{3,}|\d{4}|\d\d?)([-/. ]) ?([a-z]{3,}|\d\d?)[-/., ] ?(\d{4}|\d\d?)(?:(?:t|,? )(.+))?$/
 const TIME =

@@ -2,7 +2,9 @@
 
 export type DecimalMark = 'point' | 'comma'
 
-/** Digits, which may be in groups of three or in India's groups of two, a fraction and an exponent. */
+/**
+ * Digits, which may be in groups of three or in India's groups of two, a fraction and an exponent.
+ */
 const FORMS: Readonly<Record<DecimalMark, RegExp>> = {
   point:
     /^([-+]?)(\d*|[1-9]\d{0,2}(?:(?:,\d{3})+|(?:['’\s]\d{3})+)(?!e)|[1-9]\d?(?:,\d\d)+,\d{3})(?:\.(\d*))?(e[-+]?\d+)?$/i,

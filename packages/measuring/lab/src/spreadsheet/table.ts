@@ -1,5 +1,5 @@
-// Splits a table into rows and cells, with csv-parse. The caller says what its header looks like, and the
-// header shows the separator. Lines above it, empty rows and repeated headers are skipped.
+// Splits a table into rows and cells, with csv-parse. The caller says what its header looks like,
+// and the header shows the separator. Lines above it, empty rows and repeated headers are skipped.
 //
 // All text has \n as its line end.
 import { pipeline } from 'node:stream'
@@ -41,8 +41,8 @@ export function headOf(text: string): string[] {
 }
 
 /**
- * The line that `fits` a header, and its separator. If there are several, the first with the most names wins,
- * because a title may be the name of a column.
+ * The line that `fits` a header, and its separator. If there are several, the first with the most
+ * names wins, because a title may be the name of a column.
  */
 export function findHeader(
   text: string,
@@ -71,7 +71,10 @@ export function cellsOf(line: string, separator: string): string[] | undefined {
   }
 }
 
-/** Gives `take` each row of a whole text, without its header. Comments may have any number of cells. @throws TableError */
+/**
+ * Gives `take` each row of a whole text, without its header. Comments may have any number of cells.
+ * @throws TableError
+ */
 export function readRows(
   text: string,
   start: Start,
@@ -195,7 +198,9 @@ class RowChecker {
     return new TableError(this.#nextLine, why)
   }
 
-  /** Joined files repeat the header. In a single column, another letter case is more likely a value. */
+  /**
+   * Joined files repeat the header. In a single column, another letter case is more likely a value.
+   */
   #repeatsHeader({ line, cells }: Row): boolean {
     const { cells: header, line: headerLine } = this.#start
     if (this.#width === 1) return cells[0] === header[0]

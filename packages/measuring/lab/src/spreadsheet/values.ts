@@ -1,8 +1,8 @@
 // Reads the numbers, dates and flags in cells.
 //
-// Numbers and dates each have two notations: 1,250 is over a thousand in London and under two in Berlin, and
-// 01/02/2024 is in January or February. A column has one notation. The user names it, or a cell such as 4,5
-// or 1/31/2024 proves it. Otherwise a cell with two meanings is refused.
+// Numbers and dates each have two notations: 1,250 is over a thousand in London and under two in
+// Berlin, and 01/02/2024 is in January or February. A column has one notation. The user names it,
+// or a cell such as 4,5 or 1/31/2024 proves it. Otherwise a cell with two meanings is refused.
 import { type DateOrder, parseDate } from './dates.ts'
 import { type DecimalMark, plainNumber } from './numbers.ts'
 
@@ -18,7 +18,10 @@ export class CellError extends RangeError {
 }
 
 export interface Column<T> {
-  /** Takes the notation from a cell that is valid in only one. Returns whether the notation is now known. */
+  /**
+   * Takes the notation from a cell that is valid in only one. Returns whether the notation is now
+   * known.
+   */
   learn(cell: string): boolean
   /** @throws CellError */
   read(cell: string): T
@@ -39,7 +42,8 @@ export function numberColumn(separator: string, mark?: DecimalMark): Column<stri
   return columnOf(mark, {
     notations: { point: 'a decimal point', comma: 'a decimal comma' },
     parse: plainNumber,
-    // Spreadsheets write semicolons where the comma is the decimal mark, so there 1.250 may be 1250.
+    // Spreadsheets write semicolons where the comma is the decimal mark, so there 1.250 may
+    // be 1250.
     usual: (cell) => (cell.includes('.') && separator !== ';' ? 'point' : undefined),
     invalid:
       'is no number such as 1234.5; format the column as plain numbers, without signs such as % or $',

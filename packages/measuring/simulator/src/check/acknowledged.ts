@@ -1,19 +1,24 @@
 // Checks, in the trace of a simulated run, that no acknowledged write is lost.
 //
-// Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the run, its tag can be read or a safe write has superseded
-// it. A client cannot have meant to replace a version that it never saw, so only these writes may supersede a put:
+// Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the
+// run, its tag can be read or a safe write has superseded it. A client cannot have meant to replace
+// a version that it never saw, so only these writes may supersede a put:
 //
 // - a put or delete whose context (the versions that its client had seen) covers it;
-// - a delete or a put without a context, or an update that overwrites the state, if it had not finished when the put began. An attempt that its retry has overtaken counts only if its
+// - a delete or a put without a context, or an update that overwrites the state, if it had not
+//   finished when the put began. An attempt that its retry has overtaken counts only if its
 //   coordinator could not find the retry's receipt (once.ts).
 //
-// A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes. A node that has just
-// started may do so with any clock, in the requests that it coordinates before it has reached another home.
+// A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node
+// that may end lifetimes. A node that has just started may do so with any clock, in the requests
+// that it coordinates before it has reached another home.
 //
-// On an open network, an outranked rival ends with the object that has outranked it (docs/build/objects/guarding.md). Otherwise a stranger could inherit the key.
+// On an open network, an outranked rival ends with the object that has outranked it
+// (docs/build/objects/guarding.md). Otherwise a stranger could inherit the key.
 //
-// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. It is also excused if
-// some have, and all other holders were away for longer than the grace time: such a copy looks like that of a deleted object, and is set aside.
+// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost
+// their copies. It is also excused if some have, and all other holders were away for longer than
+// the grace time: such a copy looks like that of a deleted object, and is set aside.
 import {
   activeSiblings,
   type Dot,
@@ -72,7 +77,10 @@ export function isLossExcused(story: Story, plan: Plan, key: Key, dot: Dot): boo
   return others.length > 0 && others.every((node) => absences.wasAway(node))
 }
 
-/** Whether the coordinator's clock had reached `time`, and it had no way to compare that clock with another since its start. */
+/**
+ * Whether the coordinator's clock had reached `time`, and it had no way to compare that clock with
+ * another since its start.
+ */
 function ranOnUncheckedClock(
   story: Story,
   plan: Plan,
@@ -87,7 +95,10 @@ function ranOnUncheckedClock(
   return !wasPongInFlight(story, plan, operation, coordinator)
 }
 
-/** Whether another home answered a ping that the coordinator had sent before the request. A read of that home would have waited for the pong. */
+/**
+ * Whether another home answered a ping that the coordinator had sent before the request. A read of
+ * that home would have waited for the pong.
+ */
 function wasPongInFlight(
   story: Story,
   plan: Plan,
@@ -120,7 +131,10 @@ function wasPongInFlight(
   return false
 }
 
-/** Whether a disk has held the version as the outranked rival of an object that was deleted or had expired. */
+/**
+ * Whether a disk has held the version as the outranked rival of an object that was deleted or had
+ * expired.
+ */
 function hasEndedAsRival({ stores, clocks, endedAt }: Story, key: Key, dot: Dot): boolean {
   const ofKey = stores.filter((store) => store.key === key)
   return ofKey.some(({ node, record }, index) => {
@@ -132,7 +146,10 @@ function hasEndedAsRival({ stores, clocks, endedAt }: Story, key: Key, dot: Dot)
   })
 }
 
-/** Returns a function that finds out whether a write is safe: it can be read, has expired, or was superseded by a safe write. */
+/**
+ * Returns a function that finds out whether a write is safe: it can be read, has expired, or was
+ * superseded by a safe write.
+ */
 function safetyOfWrites(
   story: Story,
   plan: Plan,
@@ -149,7 +166,8 @@ function safetyOfWrites(
     const known = verdicts.get(name)
     if (known !== undefined) return known
     const tag = tagOf(operation.request) as string
-    // A write only supersedes earlier ones, so the recursion ends. This entry guards against nodes that break the rule.
+    // A write only supersedes earlier ones, so the recursion ends. This entry guards against nodes
+    // that break the rule.
     verdicts.set(name, false)
     const safe =
       tags.isReadable(key, tag) ||
@@ -195,7 +213,8 @@ function safetyOfWrites(
     const { key } = write.request
     if (by === write) return false
     const tag = tagOf(write.request) as string
-    // Two coordinators may have carried out the same put, as two versions. A client that has seen one of them has seen the put.
+    // Two coordinators may have carried out the same put, as two versions. A client that has seen
+    // one of them has seen the put.
     const covers = (context: VersionVector): boolean =>
       knows(context, dot) || tags.dotsOf(key, tag).some((equal) => knows(context, equal))
     const program = plan.keys.find((one) => one.key === key)?.program
@@ -204,7 +223,8 @@ function safetyOfWrites(
     if (request.op === 'delete') {
       const meant =
         request.context === undefined ? mayFollow(by, write, dot) : covers(request.context)
-      // A tombstone has to cover the write (its "burial"), unless this run prunes entries of vectors, so that it may not cover it any more.
+      // A tombstone has to cover the write (its "burial"), unless this run prunes entries of
+      // vectors, so that it may not cover it any more.
       return meant && (tags.burialOf(key, dot) !== undefined || forgetsWithin(EVER_MS, plan))
     }
     if (request.op !== 'put') return false
@@ -219,14 +239,16 @@ function safetyOfWrites(
         isCovered && (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
       if (!hasSeen && !overwrites(by, write, dot)) return false
     }
-    // A version that was superseded within a shared commit has reached no disk, so only its answer names it.
+    // A version that was superseded within a shared commit has reached no disk, so only its answer
+    // names it.
     const success = successOf(by)
     const dots = [
       ...tags.dotsOf(key, tagOf(request) as string),
       ...(success?.op === 'put' ? success.dots : [])
     ]
     if (dots.length > 0) return dots.some((made) => isSafe(by, made))
-    // If that commit then missed its quorum, nothing names the version. The next put of the commit has dropped it if it had expired.
+    // If that commit then missed its quorum, nothing names the version. The next put of the commit
+    // has dropped it if it had expired.
     const wasStored = by.answers.some(
       ({ response }) => !response.ok && response.failure.code === 'WRITE_QUORUM_UNMET'
     )
@@ -256,8 +278,10 @@ function safetyOfWrites(
     )
   }
 
-  // Whether the delete `by`, which has no context, may have run after the write. A failed delete may still take effect at any time. A successful one takes
-  // effect before its answer, and only once: even if it reached two coordinators, only one of them had permission to write (permission.ts).
+  // Whether the delete `by`, which has no context, may have run after the write. A failed delete
+  // may still take effect at any time. A successful one takes effect before its answer, and only
+  // once: even if it reached two coordinators, only one of them had permission to write
+  // (permission.ts).
   function mayFollow(by: Operation, write: Operation, dot: Dot): boolean {
     const success = successOf(by)
     if (success === undefined || endOf(by) >= write.askedAt) return true

@@ -1,5 +1,6 @@
-// Checks the answers to clients in a simulated run: each request gets exactly one, no request fails without a cause, and every value was
-// written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
+// Checks the answers to clients in a simulated run: each request gets exactly one, no request fails
+// without a cause, and every value was written by a client. Values are recognised by their tags:
+// each simulated put writes a unique text (tags.ts).
 
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { isCalm, LEDGER, quorumOf, refusesCopies } from '../plan/plan.ts'
@@ -15,10 +16,16 @@ import {
 import { tagOf, tagsIn } from './tags.ts'
 import { hasClockJump, nameOf } from './versions.ts'
 
-/** An answer may be this much later than the timeout, because the node's clock drifts and its disk takes a moment. */
+/**
+ * An answer may be this much later than the timeout, because the node's clock drifts and its disk
+ * takes a moment.
+ */
 const SLACK_MS = 50
 
-/** Each request is answered once, in time, and by an answer to the same operation, unless its node crashed. */
+/**
+ * Each request is answered once, in time, and by an answer to the same operation, unless its node
+ * crashed.
+ */
 export const answers: Checker = function* ({ byCall, endedAt }, plan) {
   const violation = (message: string, at: number): Violation => ({ check: 'answers', message, at })
   const allowed = plan.world.node.requestTimeoutMs * 1.01 + SLACK_MS
@@ -69,7 +76,10 @@ export const genuine: Checker = function* ({ operations, stores }) {
   }
 }
 
-/** Errors that blame the network or the disk. All others come from an object's decision or from a limit. */
+/**
+ * Errors that blame the network or the disk. All others come from an object's decision or from a
+ * limit.
+ */
 const NETWORK_ERRORS: ReadonlySet<string> = new Set([
   'TIMEOUT',
   'NO_REPLICA',
@@ -80,8 +90,8 @@ const NETWORK_ERRORS: ReadonlySet<string> = new Set([
 ])
 
 /**
- * No request fails because of the network while nothing is wrong: neither in a calm run (one without faults), nor after all faults have
- * healed, in the final reads of the phase `last look`.
+ * No request fails because of the network while nothing is wrong: neither in a calm run (one
+ * without faults), nor after all faults have healed, in the final reads of the phase `last look`.
  */
 export const available: Checker = (story, plan) => {
   const calm = isCalm(plan)
@@ -90,7 +100,8 @@ export const available: Checker = (story, plan) => {
   const early = story.operations.filter(
     ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
   )
-  // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test object for retries (once.ts).
+  // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test
+  // object for retries (once.ts).
   const hadTwoCoordinators =
     new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
   return story.operations.flatMap(
@@ -100,23 +111,26 @@ export const available: Checker = (story, plan) => {
       if (phase !== 'last look' && (!calm || askedAt < formedAt)) return []
       const { code, details } = first.response.failure
       if (!NETWORK_ERRORS.has(code)) return []
-      // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
+      // The outcome of a retry is unknown if another node has written the object, which any home
+      // may do with a plain value.
       if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators))
         return []
       if (details?.outcome === 'unknown' && mayStayInDoubt(story, call)) return []
       if (lacksQuorum(story, plan, request.key)) return []
       if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
-      // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
-      // until the overlay forgets them.
+      // To say that an object does not exist, R of the N default homes have to answer. Dead nodes
+      // are still among the homes in a ring, and until the overlay forgets them.
       const own = plan.world.node.quorum
       const isAbsenceUnknown = Math.min(own.n - gone, live.length) < own.r
       if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
-      // The handler of a `reader` asks for such an object. Each of its calls then tries N coordinators, and the gets that queue behind it may time out.
+      // The handler of a `reader` asks for such an object. Each of its calls then tries N
+      // coordinators, and the gets that queue behind it may time out.
       const isReader = plan.keys.some(
         ({ key, program }) => key === request.key && program === 'reader'
       )
       if (code === 'TIMEOUT' && isAbsenceUnknown && isReader) return []
-      // In an open network only homes may read copies. If the only home has a wrong clock, no node can serve what depends on the time.
+      // In an open network only homes may read copies. If the only home has a wrong clock, no node
+      // can serve what depends on the time.
       const isUnserved =
         plan.world.node.isOpenNetwork && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
       if (code === 'READ_QUORUM_UNMET' && isUnserved) return []
@@ -127,8 +141,8 @@ export const available: Checker = (story, plan) => {
 }
 
 /**
- * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That takes two
- * nodes that have written the ledger, one of which has written again during the attempt.
+ * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That
+ * takes two nodes that have written the ledger, one of which has written again during the attempt.
  */
 function mayStayInDoubt(story: Story, call: number): boolean {
   const { stores, authors, byCall } = story

@@ -1,11 +1,12 @@
-// Checks, in the trace of a simulated run, that handlers stay within the CPU budgets of their object and of their node. A budget is a token
-// bucket; it is overdrawn if a handler has cost more than was left.
+// Checks, in the trace of a simulated run, that handlers stay within the CPU budgets of their
+// object and of their node. A budget is a token bucket; it is overdrawn if a handler has cost more
+// than was left.
 //
 // 1. When the first handler of an event begins, neither budget is exhausted.
 // 2. A crash does not clear an overdraft that an object has had for a while.
 //
-// The checker computes the budgets from what the trace says about each handler. It counts less than the nodes do: it leaves out penalties,
-// and the costs of state and source.
+// The checker computes the budgets from what the trace says about each handler. It counts less than
+// the nodes do: it leaves out penalties, and the costs of state and source.
 import type { Millis, NodeId, Usage } from '@halley/model'
 import type { Checker } from './story.ts'
 
@@ -15,7 +16,10 @@ export const budgets: Checker = function* ({ only }, { faults, world: { node: op
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
   const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
   const nodes = new Budgets({ max: nodeMicros, perMs: nodeMicros / MS })
-  /** The events whose first handler has begun, as `node turn`. A turn is the number that a node gives to an event of an object. */
+  /**
+   * The events whose first handler has begun, as `node turn`. A turn is the number that a node
+   * gives to an event of an object.
+   */
   const begun = new Set<string>()
   const resumesAt = new Map<NodeId, Millis>()
   const keepsOverdrafts = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
@@ -27,7 +31,8 @@ export const budgets: Checker = function* ({ only }, { faults, world: { node: op
         break
       case 'crashed':
         nodes.forget(node)
-        // Only an overdraft that the node had time to store, and that is not paid off yet, survives. A paused node stores nothing.
+        // Only an overdraft that the node had time to store, and that is not paid off yet,
+        // survives. A paused node stores nothing.
         if (keepsOverdrafts && (resumesAt.get(node) ?? 0) + WRITTEN_MS < at)
           objects.forget(
             node,
@@ -66,7 +71,10 @@ function accountOf({ node, key, event }: { node: NodeId; key: string; event: str
   return `${node} ${event === 'get'} ${key}`
 }
 
-/** Token buckets of microseconds. Each name begins with the id of its node and a space, by which `forget` finds it. */
+/**
+ * Token buckets of microseconds. Each name begins with the id of its node and a space, by which
+ * `forget` finds it.
+ */
 class Budgets {
   readonly #max: number
   readonly #perMs: number
@@ -106,7 +114,10 @@ const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set([
 /** An overdraft is on the disk after this time. */
 const WRITTEN_MS = 3_000
 
-/** Puts and deletes may run in spite of an overdraft, so that an owner can repair the object, and their senders may pay. A merge may be part of any event. */
+/**
+ * Puts and deletes may run in spite of an overdraft, so that an owner can repair the object, and
+ * their senders may pay. A merge may be part of any event.
+ */
 const CHECKED: ReadonlySet<string> = new Set(['get', 'timer'])
 
 /** The least that an invocation costs, in microseconds. */

@@ -1,13 +1,16 @@
-// Checks that deleted objects stay deleted in a simulated run. After an acknowledged delete, the final read (the "last look" of run/run.ts)
-// must not show any version that the delete's tombstone superseded.
+// Checks that deleted objects stay deleted in a simulated run. After an acknowledged delete, the
+// final read (the "last look" of run/run.ts) must not show any version that the delete's tombstone
+// superseded.
 //
 // There are these exceptions, which docs/internals/replication.md lists under "Limits":
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
-// - A node was away for longer than tombstones are kept (the grace time), and none of the key's replicas (homes) stayed up throughout, with
-//   room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1; or it cannot know that any of those homes
-//   has received the version. An open network needs two such homes. The rules are in dht/replication/src/repair/long-absence.ts.
+// - A node was away for longer than tombstones are kept (the grace time), and none of the key's
+//   replicas (homes) stayed up throughout, with room for all copies, to tell it about the deletion;
+//   or it wrote the version itself, with W = 1; or it cannot know that any of those homes has
+//   received the version. An open network needs two such homes. The rules are in
+//   dht/replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lostHolders } from './holders.ts'

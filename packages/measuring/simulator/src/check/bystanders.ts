@@ -1,8 +1,9 @@
-// Checks that what only stands by changes nothing in a simulated run. The other checkers take every version that a node has written for a write.
-// This one gives credit only to clients, and follows their puts by their tags (tags.ts).
+// Checks that what only stands by changes nothing in a simulated run. The other checkers take every
+// version that a node has written for a write. This one gives credit only to clients, and follows
+// their puts by their tags (tags.ts).
 //
-// 1. Ticks and stored merges keep no put alive that a client has superseded. Only a state that a tick or a rival has changed may stay, without
-//    timers, and beside the same object.
+// 1. Ticks and stored merges keep no put alive that a client has superseded. Only a state that a
+//    tick or a rival has changed may stay, without timers, and beside the same object.
 // 2. A merge takes no timer from an outranked rival.
 // 3. Puts that are refused do not use up their object's budget.
 // 4. A dry run stores nothing.
@@ -39,7 +40,10 @@ export const bystanders: Checker = function* (story, plan) {
     if (program === 'stubborn') yield* lockedOut(story, plan, key)
 }
 
-/** Returns a test of whether a record knows an acknowledged request that has superseded the put with this tag. */
+/**
+ * Returns a test of whether a record knows an acknowledged request that has superseded the put with
+ * this tag.
+ */
 function supersededTags({ operations, stores }: Story, plan: Plan) {
   // A vector that was pruned no longer knows the put.
   if (forgetsWithin(EVER_MS, plan)) return () => false
@@ -52,13 +56,15 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
     if (success === undefined || dot === undefined) continue
     puts.set(`${request.key} ${tagOf(request)}`, dot)
     const seen = request.context ?? (request.op === 'delete' ? success.context : {})
-    // An update leaves rivals and siblings alone unless it resolves them, even if its client has seen them.
+    // An update leaves rivals and siblings alone unless it resolves them, even if its client has
+    // seen them.
     const { record } = stores.find((one) => one.key === request.key && holds(one.record, dot)) ?? {}
     const left =
       request.op === 'put' ? (record?.siblings ?? []).flatMap(({ state }) => tagsIn(state)) : []
     writes.getOrInsert(request.key, []).push({ dot, seen, left })
   }
-  // A put that two coordinators have carried out has a second version, which its client does not know.
+  // A put that two coordinators have carried out has a second version, which its client does not
+  // know.
   const times = new Map<string, Set<number>>()
   for (const { key, record } of stores)
     for (const version of record.siblings)
@@ -97,7 +103,10 @@ function hasRivalsTimer(version: Sibling): boolean {
 /** More than the handlers of one simulated put cost, in microseconds. */
 const PUT_MICROS = 100
 
-/** Refusals for the budget of an object that takes no update, although all its versions together cost less. */
+/**
+ * Refusals for the budget of an object that takes no update, although all its versions together
+ * cost less.
+ */
 function* lockedOut({ only, authors }: Story, { world }: Plan, key: Key): Iterable<Violation> {
   const versions = [...authors.keys()].filter((name) => name.startsWith(`${key} `))
   if (versions.length * PUT_MICROS >= world.node.objectCpuMs * 1_000) return

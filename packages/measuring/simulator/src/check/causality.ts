@@ -1,8 +1,9 @@
-// Checks causality in a simulated run: a put supersedes the versions that its client had read, which its context names. No record may
-// contain both the put and one of those versions.
+// Checks causality in a simulated run: a put supersedes the versions that its client had read,
+// which its context names. No record may contain both the put and one of those versions.
 //
-// There are two exceptions. Version vectors may be pruned while a fault lasts (mayResurrect in versions.ts). Or a version's entry in the vector may be
-// pruned while a copy outside the key's homes still has that version.
+// There are two exceptions. Version vectors may be pruned while a fault lasts (mayResurrect in
+// versions.ts). Or a version's entry in the vector may be pruned while a copy outside the key's
+// homes still has that version.
 
 import type { Dot, Key, VersionVector } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'
@@ -30,7 +31,10 @@ export const causality: Checker = ({ operations, stores }, plan) => {
   }
   const violations = new Map<string, Violation>()
   const seen = new WeakSet()
-  /** Whether an earlier record knew the put, but had no entry any more for the actor of the superseded version. */
+  /**
+   * Whether an earlier record knew the put, but had no entry any more for the actor of the
+   * superseded version.
+   */
   const wasPruned = ({ key, at }: Stored, put: Dot, { actor }: Dot): boolean =>
     forgetsWithin(at, plan) &&
     stores.some((one) => {

@@ -1,5 +1,5 @@
-// The list of the checkers for simulated runs with always-writable objects. Each reads the trace of a run (story.ts) and tests one of
-// Halley's guarantees.
+// The list of the checkers for simulated runs with always-writable objects. Each reads the trace of
+// a run (story.ts) and tests one of Halley's guarantees.
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { acknowledged } from './acknowledged.ts'

@@ -3,7 +3,10 @@ import type { Millis, NodeId } from '@halley/model'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { TraceEvent } from '../world/trace.ts'
 
-/** A node does not notice that its clock is wrong by less than a minute (docs/build/timers.md). The extra 5 s allow for delays in measuring. */
+/**
+ * A node does not notice that its clock is wrong by less than a minute (docs/build/timers.md). The
+ * extra 5 s allow for delays in measuring.
+ */
 const UNNOTICED_MS = 65_000
 
 /** Those delays may also make it notice a little less. */
@@ -32,8 +35,9 @@ export class Clocks {
   }
 
   /**
-   * The latest clock reading until `at` by which a node may have expired a value. A node whose clock is far ahead of the others' notices that, and expires
-   * nothing (docs/build/timers.md, "Wrong clocks").
+   * The latest clock reading until `at` by which a node may have expired a value. A node whose
+   * clock is far ahead of the others' notices that, and expires nothing (docs/build/timers.md,
+   * "Wrong clocks").
    */
   latestTrusted(at: Millis): Millis {
     const trusted = this.#readingsUntil(at).flatMap((readings) => {
@@ -43,7 +47,10 @@ export class Clocks {
     return Math.max(...trusted)
   }
 
-  /** Whether the node's clock differs so much from most others at `at` that it may run no handlers (docs/build/timers.md, "Wrong clocks"). */
+  /**
+   * Whether the node's clock differs so much from most others at `at` that it may run no handlers
+   * (docs/build/timers.md, "Wrong clocks").
+   */
   mayBeWrong(node: NodeId, at: Millis): boolean {
     const median = medianOf(this.#readingsUntil(at).at(-1) ?? [])
     return Math.abs(this.earliest(node, at, at) - median) > NOTICED_MS

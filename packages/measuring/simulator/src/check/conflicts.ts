@@ -1,5 +1,5 @@
-// Checks that a get of a simulated run claims one value exactly if its siblings have one. A reply that
-// `yields` claims that the last reply is the value. There are only two such cases:
+// Checks that a get of a simulated run claims one value exactly if its siblings have one. A reply
+// that `yields` claims that the last reply is the value. There are only two such cases:
 //
 // - All siblings are plain values that were put without a context. Then the last is the latest.
 // - The sibling is a rival, which another object has outranked.

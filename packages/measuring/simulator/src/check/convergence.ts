@@ -1,7 +1,8 @@
-// Checks eventual consistency in a simulated run: in the end, all homes of a key (its N replicas) hold the same record, and objects with an
-// onMerge handler have a single version.
+// Checks eventual consistency in a simulated run: in the end, all homes of a key (its N replicas)
+// hold the same record, and objects with an onMerge handler have a single version.
 //
-// A run ends with a healing phase, in which all faults are over and clients are idle. Then every key is read.
+// A run ends with a healing phase, in which all faults are over and clients are idle. Then every
+// key is read.
 
 import type { Key, NodeId, ObjectRecord, Sibling } from '@halley/model'
 import { isCalm, isScarce, type KeyPlan, type Plan, quorumOf } from '../plan/plan.ts'
@@ -15,7 +16,8 @@ import { unlessPurgeable, versionsOf } from './versions.ts'
 /**
  * After the healing phase, and after every key was read, all homes of a key hold the same record.
  *
- * One exception: with R = 1 a get reads one home only, so a damaged copy at another home may be unnoticed. It is not compared.
+ * One exception: with R = 1 a get reads one home only, so a damaged copy at another home may be
+ * unnoticed. It is not compared.
  */
 export const convergence: Checker = function* (story, plan) {
   const now = story.clocks.latest(story.endedAt)
@@ -40,8 +42,9 @@ function differences(
 }
 
 /**
- * Replicas repair themselves without a read. After the healing phase, and before any key is read again, all homes of a key hold the same
- * record, and no other node holds a copy, unless it has granted a lease.
+ * Replicas repair themselves without a read. After the healing phase, and before any key is read
+ * again, all homes of a key hold the same record, and no other node holds a copy, unless it has
+ * granted a lease.
  */
 export const healing: Checker = (story, plan) => {
   const { damages, healedAt, live } = story
@@ -89,7 +92,10 @@ function disksWhenHealed({ only }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
   return disks
 }
 
-/** An object with an onMerge merges its concurrent versions without a read: after the healing phase, no home holds two different ones. */
+/**
+ * An object with an onMerge merges its concurrent versions without a read: after the healing phase,
+ * no home holds two different ones.
+ */
 export const merged: Checker = (story, plan) => {
   if (isScarce(plan)) return []
   const disks = disksWhenHealed(story)
@@ -117,8 +123,9 @@ function allHomesHaveWrongClocks(story: Story, plan: Plan, key: Key): boolean {
  *
  * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have
  *   hardly any budget, or no home runs them, this is required only after a successful final read.
- * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. The exception is an object that
- *   was used before the members of a ring knew each other.
+ * - In a run without faults, so does every object that accumulates what is put, because its
+ *   coordinator is the only writer. The exception is an object that was used before the members of
+ *   a ring knew each other.
  */
 export const single: Checker = function* (story, plan) {
   for (const { key } of plan.keys.filter((key) => mustEndWithOneVersion(key, story, plan)))

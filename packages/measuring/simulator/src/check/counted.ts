@@ -1,5 +1,5 @@
-// Checks an object that counts its gets in a simulated run. It never counts more gets than clients have
-// sent, and each acknowledged increment is in the value or in a sibling.
+// Checks an object that counts its gets in a simulated run. It never counts more gets than clients
+// have sent, and each acknowledged increment is in the value or in a sibling.
 
 import { decodeValue, type Reply } from '@halley/model'
 import { VISITS } from '../plan/plan.ts'
@@ -8,7 +8,8 @@ import { missesReceipt, overtaken } from './once.ts'
 import { type Checker, endOf, successOf } from './story.ts'
 
 export const counted: Checker = (story, plan) => {
-  // A first attempt that its retry has overtaken may count as a get of its own, unless it found the retry's receipt (once.ts).
+  // A first attempt that its retry has overtaken may count as a get of its own, unless it found the
+  // retry's receipt (once.ts).
   const late = overtaken(story).flatMap(({ first, retry }) => {
     const [again, written] = [successOf(first)?.context ?? {}, successOf(retry)?.context]
     return written === undefined || missesReceipt(again, written, plan) ? [first] : []

@@ -1,4 +1,5 @@
-// Checks who and what may change an object with code in a simulated run. Puts are followed by their tags (tags.ts).
+// Checks who and what may change an object with code in a simulated run. Puts are followed by their
+// tags (tags.ts).
 import { PROGRAMS } from '../world/programs.ts'
 import { type Checker, successOf } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
@@ -21,7 +22,10 @@ export const creation: Checker = function* (story) {
   }
 }
 
-/** Without a secret, only a node that has put an object may deploy to it, or delete it if it has no onDelete. */
+/**
+ * Without a secret, only a node that has put an object may deploy to it, or delete it if it has no
+ * onDelete.
+ */
 export const creator: Checker = function* ({ byCall, stores }, { keys, world }) {
   if (world.node.isClosed) return
   for (const { key, program } of keys) {

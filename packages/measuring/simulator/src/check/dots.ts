@@ -1,5 +1,6 @@
-// Checks that no two writes of a simulated run share an id (a dot: writer and counter). A dot must have the same content on all disks and
-// in all messages, before and after every crash. Only an expired value may turn into a tombstone, which shrinking.ts checks.
+// Checks that no two writes of a simulated run share an id (a dot: writer and counter). A dot must
+// have the same content on all disks and in all messages, before and after every crash. Only an
+// expired value may turn into a tombstone, which shrinking.ts checks.
 import type { Key, ObjectRecord, Sibling } from '@halley/model'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Story } from './story.ts'

@@ -1,8 +1,10 @@
-// Checks that each acknowledged write of a simulated run is durable: before the answer, at least W disks (the write quorum) have stored
-// each of its versions. They may lose them later, even while the coordinator waits for the last disk.
+// Checks that each acknowledged write of a simulated run is durable: before the answer, at least W
+// disks (the write quorum) have stored each of its versions. They may lose them later, even while
+// the coordinator waits for the last disk.
 //
-// One exception: if the client's node slept, a value may already have been expired for longer than tombstones are kept when it is written.
-// Nodes without a copy of the key do not store such a value.
+// One exception: if the client's node slept, a value may already have been expired for longer than
+// tombstones are kept when it is written. Nodes without a copy of the key do not store such a
+// value.
 import type { Key, Millis, NodeId, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'

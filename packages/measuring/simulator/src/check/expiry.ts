@@ -1,4 +1,5 @@
-// Checks that no get of a simulated run returns a value that had expired before the get began, by the clock of the get's coordinator.
+// Checks that no get of a simulated run returns a value that had expired before the get began, by
+// the clock of the get's coordinator.
 
 import type { Millis } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'

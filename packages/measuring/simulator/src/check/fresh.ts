@@ -1,11 +1,14 @@
 // Checks that the reads of a simulated run are as fresh as overlapping quorums make them.
 //
-// When a get begins, the version vector of each replica covers certain writes ("events"). The coordinator reads at least R replicas, and
-// its own copy. So the answer must cover every write that any R of those replicas would have reported. If quorums overlap and no other node
-// stood in for a replica, this implies what clients rely on: read-your-writes and monotonic reads. If the client's node sends its versions
-// along with the get, it counts as a replica that was read. So does a replica that the client's node reads itself, to check the answer.
+// When a get begins, the version vector of each replica covers certain writes ("events"). The
+// coordinator reads at least R replicas, and its own copy. So the answer must cover every write
+// that any R of those replicas would have reported. If quorums overlap and no other node stood in
+// for a replica, this implies what clients rely on: read-your-writes and monotonic reads. If the
+// client's node sends its versions along with the get, it counts as a replica that was read. So
+// does a replica that the client's node reads itself, to check the answer.
 //
-// A copy does not count if its node has since been away for longer than tombstones are kept (sleepers.ts).
+// A copy does not count if its node has since been away for longer than tombstones are kept
+// (sleepers.ts).
 
 import {
   EMPTY_VECTOR,
@@ -41,7 +44,8 @@ export const fresh: Checker = function* (story, plan) {
       const former = disks.get(event.key)?.get(event.node) ?? EMPTY_VECTOR
       const now = event.type === 'damaged' ? EMPTY_VECTOR : (event.record?.context ?? EMPTY_VECTOR)
       disks.getOrInsertComputed(event.key, () => new Map()).set(event.node, now)
-      // A copy that is dropped, replaced or damaged during the get does not count. Its versions may be at homes that cannot be reached.
+      // A copy that is dropped, replaced or damaged during the get does not count. Its versions may
+      // be at homes that cannot be reached.
       if (event.type === 'damaged' || event.forgotten === true || !knowsAll(now, former))
         for (const [call, atStart] of before)
           if (byCall.get(call)?.request.key === event.key) atStart.delete(event.node)
@@ -93,7 +97,10 @@ export const fresh: Checker = function* (story, plan) {
   }
 }
 
-/** An event that the answer does not cover, although any R of the replicas, or the coordinator's own copy, would have reported it. */
+/**
+ * An event that the answer does not cover, although any R of the replicas, or the coordinator's own
+ * copy, would have reported it.
+ */
 function missedEvent(
   known: Disks,
   replicas: ReadonlySet<NodeId>,

@@ -1,14 +1,16 @@
-// Checks that the copy of an object on a simulated disk never goes back in time. Its version vector covers all writes that it covered
-// before, even after a crash, and superseded versions do not come back.
+// Checks that the copy of an object on a simulated disk never goes back in time. Its version vector
+// covers all writes that it covered before, even after a crash, and superseded versions do not come
+// back.
 //
 // There are four exceptions:
 //
 // - The copy was damaged.
-// - Version vectors are pruned. An entry may be dropped if it is old, the vector has enough others, and its writer (actor) has no version
-//   in the record.
-// - After an absence longer than tombstones are kept, a node discards a copy of which the key's replicas know no version. The same store
-//   may contain the copy that they have instead.
-// - On an open network, a node writes a copy that all replicas refuse again, as a rival (dht/replication/src/repair/vouching.ts).
+// - Version vectors are pruned. An entry may be dropped if it is old, the vector has enough others,
+//   and its writer (actor) has no version in the record.
+// - After an absence longer than tombstones are kept, a node discards a copy of which the key's
+//   replicas know no version. The same store may contain the copy that they have instead.
+// - On an open network, a node writes a copy that all replicas refuse again, as a rival
+//   (dht/replication/src/repair/vouching.ts).
 import type { ObjectRecord, Sibling, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
@@ -52,19 +54,25 @@ function* shrunk(
   const check = 'growth'
   if (!knowsAll(record.context, requiredEntries(before, record, plan)))
     yield { check, message: `${node} forgot events of ${key}`, at }
-  // One store may contain two changes. The first may drop an entry, and the second may then bring an old version back.
+  // One store may contain two changes. The first may drop an entry, and the second may then bring
+  // an old version back.
   for (const { dot } of mayResurrect(plan) ? [] : record.siblings)
     if (supersedes(before, dot))
       yield { check, message: `${node}: ${nameOf(key, dot)} came back after it was superseded`, at }
-  // A version may only be dropped for a new write that superseded it. If vectors are pruned, that write may not show, so this is not checked.
+  // A version may only be dropped for a new write that superseded it. If vectors are pruned, that
+  // write may not show, so this is not checked.
   if (record.siblings.length === 0 || forgetsWithin(EVER_MS, plan)) return
   if (!knowsAll(before.context, record.context)) return
-  // A version that a node has derived yields to a write that this disk may know already. `bystanders` checks those.
+  // A version that a node has derived yields to a write that this disk may know already.
+  // `bystanders` checks those.
   if (before.siblings.some(({ dot }) => !holds(record, dot) && !derived.has(nameOf(key, dot))))
     yield { check, message: `${node} dropped versions of ${key} for nothing`, at }
 }
 
-/** Whether the node slept past the grace time, and gave up the old copy because the homes know none of its versions. */
+/**
+ * Whether the node slept past the grace time, and gave up the old copy because the homes know none
+ * of its versions.
+ */
 function isGivenUp(
   before: ObjectRecord,
   { node, record, at }: Stored,
@@ -74,7 +82,9 @@ function isGivenUp(
   return !isKnown && absences.isFromBefore(before, node, at)
 }
 
-/** Whether the record has nothing but versions of `before`, with new dots and another incarnation. */
+/**
+ * Whether the record has nothing but versions of `before`, with new dots and another incarnation.
+ */
 function isRivalOf(before: ObjectRecord, { siblings }: ObjectRecord): boolean {
   const isRewritten = ({ dot, born, writtenAt, state }: Sibling): boolean =>
     !knows(before.context, dot) &&
@@ -86,8 +96,8 @@ function isRivalOf(before: ObjectRecord, { siblings }: ObjectRecord): boolean {
 }
 
 /**
- * The entries of `before` that the next record must still cover. One store may contain two changes: the first drops an entry, and the
- * second may bring an older state of it back.
+ * The entries of `before` that the next record must still cover. One store may contain two changes:
+ * the first drops an entry, and the second may bring an older state of it back.
  */
 function requiredEntries(before: ObjectRecord, after: ObjectRecord, plan: Plan): VersionVector {
   const { vectorKeep, vectorGraceMs } = plan.world.node

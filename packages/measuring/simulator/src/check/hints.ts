@@ -1,8 +1,8 @@
-// Checks hinted handoff in a simulated run. A key's homes are its N replicas. A hint records that another node keeps a copy for a home that
-// could not be reached, and has to deliver it later.
+// Checks hinted handoff in a simulated run. A key's homes are its N replicas. A hint records that
+// another node keeps a copy for a home that could not be reached, and has to deliver it later.
 //
-// 1. A hint is dropped only when its copy is durable at the home. If that node is no longer a home, the copy has to be durable at
-//    all current homes instead.
+// 1. A hint is dropped only when its copy is durable at the home. If that node is no longer a home,
+//    the copy has to be durable at all current homes instead.
 // 2. A node that confirms that it keeps a copy for a home has written the hint to its disk.
 // 3. Copies are kept for homes of the key only.
 
@@ -45,7 +45,10 @@ class HintTracker {
   readonly #disks = new Map<string, ObjectRecord>()
   /** For each hint, the copy that the node held when it last wrote the hint. */
   readonly #keptCopies = new Map<string, ObjectRecord>()
-  /** The entries that some disk has pruned from a key's vector. An outdated copy may bring one back with a lower counter. */
+  /**
+   * The entries that some disk has pruned from a key's vector. An outdated copy may bring one back
+   * with a lower counter.
+   */
   readonly #pruned = new Map<Key, Set<Actor>>()
   readonly #clocks = new Map<NodeId, ClockOptions>()
   /** All hints that were ever on a disk, as `node key home`. */
@@ -87,7 +90,8 @@ class HintTracker {
   }
 
   #received({ node, from, message }: EventOf<'received'>): void {
-    // A node uses new members as soon as it receives them. The event `members` comes later, when the node stores them.
+    // A node uses new members as soon as it receives them. The event `members` comes later, when
+    // the node stores them.
     if ('members' in message && (message.members.length > 0 || !this.#rings.has(node))) {
       const known = new Map(this.#members.get(node))
       for (const member of message.members) {
@@ -144,11 +148,13 @@ class HintTracker {
         this.#pruned.getOrInsertComputed(key, () => new Set()).add(actor)
   }
 
-  // A copy that is older than the grace time is not delivered. The homes are asked first what they know about it, because they may have
-  // purged its tombstone. This also holds if newer versions have reached the copy since, because those are delivered by their own writes.
+  // A copy that is older than the grace time is not delivered. The homes are asked first what they
+  // know about it, because they may have purged its tombstone. This also holds if newer versions
+  // have reached the copy since, because those are delivered by their own writes.
   #isOld(node: NodeId, key: Key, kept: ObjectRecord, at: Millis): boolean {
     const { graceMs } = this.#plan.world.node
-    // The later of the node's own clock and AHEAD, which no clock is ahead of unless a fault has set it.
+    // The later of the node's own clock and AHEAD, which no clock is ahead of unless a fault has
+    // set it.
     const now = Math.max(
       ...[AHEAD, this.#clocks.get(node) ?? AHEAD].map((clock) => readingOf(clock, at))
     )
@@ -165,7 +171,8 @@ class HintTracker {
     at: Millis
   ): boolean {
     const held = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)
-    // Copies that were deleted or have expired long ago need no home. A damaged copy cannot be delivered.
+    // Copies that were deleted or have expired long ago need no home. A damaged copy cannot be
+    // delivered.
     const { context } = unlessPurgeable(held, this.#plan, this.#story.clocks.latest(at))
     if (knowsAll({}, context)) return true
     if (this.#story.damages.has(`${node} ${key}`) || this.#has(home, key, vector)) return true
@@ -179,7 +186,8 @@ class HintTracker {
     })
   }
 
-  // The retry of a delete writes a tombstone even if it finds no object, whose quorum it then cannot know.
+  // The retry of a delete writes a tombstone even if it finds no object, whose quorum it then
+  // cannot know.
   #nOf(key: Key, { siblings }: ObjectRecord): number {
     const isUnaware = siblings.every(
       ({ kind, quorum }) => kind === 'tombstone' && quorum === undefined
@@ -187,7 +195,10 @@ class HintTracker {
     return (isUnaware ? this.#plan.world.node.quorum : quorumOf(this.#plan, key)).n
   }
 
-  /** Whether the node's disk covers the vector. A damaged copy is excused, and so are entries that this run may have pruned (`remembered`). */
+  /**
+   * Whether the node's disk covers the vector. A damaged copy is excused, and so are entries that
+   * this run may have pruned (`remembered`).
+   */
   #has(node: NodeId, key: Key, vector: VersionVector): boolean {
     if (this.#story.damages.has(`${node} ${key}`)) return true
     const { context } = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)

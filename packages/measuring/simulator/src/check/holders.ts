@@ -1,5 +1,6 @@
-// A helper for checkers: finds out which nodes held a write, and which of them lost it for an excusable reason: they died, or their copy
-// was damaged. A write is called an event here, as in the literature on version vectors, and its id is a dot.
+// A helper for checkers: finds out which nodes held a write, and which of them lost it for an
+// excusable reason: they died, or their copy was damaged. A write is called an event here, as in
+// the literature on version vectors, and its id is a dot.
 import type { Dot, Key, NodeId, VersionVector } from '@halley/model'
 import type { Story } from './story.ts'
 import { joined, knows } from './versions.ts'

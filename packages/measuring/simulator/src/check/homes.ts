@@ -1,5 +1,6 @@
-// A helper for checkers: finds a key's homes, the N nodes that should store it at the end of a simulated run. They are the nodes nearest to
-// the key in the Kademlia overlay or, with ring placement, those that the ring assigns.
+// A helper for checkers: finds a key's homes, the N nodes that should store it at the end of a
+// simulated run. They are the nodes nearest to the key in the Kademlia overlay or, with ring
+// placement, those that the ring assigns.
 
 import { Ring } from '@halley/cores'
 import type { Key, NodeId } from '@halley/model'
@@ -8,7 +9,8 @@ import { nearestToKey } from '../world/network/overlay.ts'
 import type { Story } from './story.ts'
 
 export function homesOf(story: Story, plan: Plan, key: Key): readonly NodeId[] {
-  // The retry of a delete that finds no object cannot know its quorum, and writes its tombstone with the default one.
+  // The retry of a delete that finds no object cannot know its quorum, and writes its tombstone
+  // with the default one.
   const last = story.stores.findLast((stored) => stored.key === key)?.record.siblings.at(-1)
   const isDefault = last?.kind === 'tombstone' && last.quorum === undefined
   const { n } = isDefault ? plan.world.node.quorum : quorumOf(plan, key)
@@ -25,7 +27,10 @@ export function lacksQuorum({ nodes, live }: Story, plan: Plan, key: Key): boole
 
 const rings = new WeakMap<Story, Ring>()
 
-/** The ring as the first live node knows it. The check `ring` makes sure that all live nodes know the same one. */
+/**
+ * The ring as the first live node knows it. The check `ring` makes sure that all live nodes know
+ * the same one.
+ */
 function ringOf(story: Story, plan: Plan): Ring {
   return rings.getOrInsertComputed(story, () => {
     const [first = ''] = story.live

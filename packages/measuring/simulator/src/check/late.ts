@@ -1,5 +1,7 @@
-// Checks that a simulated node does not execute a stale put: one that waited while the node was paused, and whose client has had an answer meanwhile.
-// Puts are recognised by their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
+// Checks that a simulated node does not execute a stale put: one that waited while the node was
+// paused, and whose client has had an answer meanwhile. Puts are recognised by their unique text
+// (tags.ts). Objects with handlers are left out, because their later versions may contain the same
+// tag.
 
 import type { Key, Millis, NodeId } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'
@@ -22,13 +24,17 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
   const forwarded = new Set<string>()
   /** The versions that were checked already. */
   const checked = new Set<string>()
-  /** Judges one version with this tag that the node has made itself. The node began that write at `askedAt`. */
+  /**
+   * Judges one version with this tag that the node has made itself. The node began that write at
+   * `askedAt`.
+   */
   const isStale = (node: NodeId, key: Key, tag: string, askedAt: Millis): boolean => {
     const answered = answeredAt.get(`${key} ${tag}`)
     const resumed = waitedUntil.get(`${node} ${key} ${tag}`)
     if (answered === undefined || resumed === undefined || answered >= resumed || askedAt < resumed)
       return false
-    // The write may be that of a first attempt whose client is still connected, to this node or to one that has forwarded it. Only its retry was answered.
+    // The write may be that of a first attempt whose client is still connected, to this node or to
+    // one that has forwarded it. Only its retry was answered.
     const isAwaited = (attempt: Operation): boolean =>
       (attempt.node === node || forwarded.has(`${attempt.node} ${node} ${key} ${tag}`)) &&
       attempt.request.key === key &&

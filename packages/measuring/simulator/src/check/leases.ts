@@ -1,6 +1,7 @@
-// Checks leases in a simulated run. By a lease, a node that is not one of a key's N replicas (homes) promises to keep an extra copy
-// (dht/replication/src/leases/leases.ts). It must keep the copy until the lease ends, unless the object is deleted or the node leaves the ring.
-// The check `healing` (convergence.ts) makes sure that the copy is dropped afterwards.
+// Checks leases in a simulated run. By a lease, a node that is not one of a key's N replicas
+// (homes) promises to keep an extra copy (dht/replication/src/leases/leases.ts). It must keep the
+// copy until the lease ends, unless the object is deleted or the node leaves the ring. The check
+// `healing` (convergence.ts) makes sure that the copy is dropped afterwards.
 
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
@@ -37,7 +38,10 @@ export const leases: Checker = function* (story, plan) {
   }
 }
 
-/** Returns until when a node may keep its copy of a key because of a lease, as of the end of the healing phase. */
+/**
+ * Returns until when a node may keep its copy of a key because of a lease, as of the end of the
+ * healing phase.
+ */
 export function promisedWhenHealed(
   { only }: Story,
   plan: Plan
@@ -56,7 +60,10 @@ class GrantedLeases {
   /** Requests for leases, by `receiver sender message`. */
   readonly #asked = new Map<string, LeaseRequest>()
   readonly #leases = new Map<NodeId, Map<Key, Lease>>()
-  /** Copies that will be purged because the object was deleted or expires, by `node key`. A lease does not keep those. */
+  /**
+   * Copies that will be purged because the object was deleted or expires, by `node key`. A lease
+   * does not keep those.
+   */
   readonly #ending = new Set<string>()
 
   constructor({ world }: Plan) {
@@ -87,8 +94,9 @@ class GrantedLeases {
     if (lease !== undefined && !isLasting(record)) lease.keepUntil = 0
   }
 
-  // A lease runs from the arrival of its request. The answer may come much later, after a slow disk has read the copy. If the request
-  // arrives twice, the first arrival counts. The factor 0.9 allows for clock drift.
+  // A lease runs from the arrival of its request. The answer may come much later, after a slow disk
+  // has read the copy. If the request arrives twice, the first arrival counts. The factor 0.9
+  // allows for clock drift.
   #ask(name: string, { key, forMs }: { key: Key; forMs: Millis }, at: Millis): void {
     const leaseMs = Math.min(forMs, this.#leaseMs)
     if (!this.#asked.has(name))

@@ -1,16 +1,19 @@
-// Checks, in a simulated run, that a node drops a leftover copy only if all homes know every write in it. A key's homes are its N replicas,
-// and a leftover is a copy at any other node.
+// Checks, in a simulated run, that a node drops a leftover copy only if all homes know every write
+// in it. A key's homes are its N replicas, and a leftover is a copy at any other node.
 //
 // There are four exceptions, all about the grace time, for which tombstones are kept:
 //
 // - The object was deleted or has expired, and the grace time has passed.
-// - The copy is older than the grace time, no home knows any of its versions, each of them has been superseded, and it is set aside.
-// - The copy is from before the node slept past the grace time, no home that stayed up knows any of its versions, enough homes were up
-//   ever since it was written, and it is set aside.
-// - On an open network, the copy is older than the grace time, and two homes have superseded all its versions.
+// - The copy is older than the grace time, no home knows any of its versions, each of them has been
+//   superseded, and it is set aside.
+// - The copy is from before the node slept past the grace time, no home that stayed up knows any of
+//   its versions, enough homes were up ever since it was written, and it is set aside.
+// - On an open network, the copy is older than the grace time, and two homes have superseded all
+//   its versions.
 //
-// On an open network, a home beyond the default N may also lack the copy, if another home has its writes and later ones. Such a home refuses the copy
-// just as it would if the object had lowered its N (dht/replication/src/repair/vouching.ts).
+// On an open network, a home beyond the default N may also lack the copy, if another home has its
+// writes and later ones. Such a home refuses the copy just as it would if the object had lowered
+// its N (dht/replication/src/repair/vouching.ts).
 
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
@@ -21,7 +24,10 @@ import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './vers
 
 export const leftovers: Checker = function* (story, plan) {
   const { only, damages } = story
-  /** By `node key`: the copy on each disk, the last copy that was purged there, and the preference lists that the node has found. */
+  /**
+   * By `node key`: the copy on each disk, the last copy that was purged there, and the preference
+   * lists that the node has found.
+   */
   const disks = new Map<string, ObjectRecord>()
   const purged = new Map<string, ObjectRecord>()
   const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
@@ -76,7 +82,8 @@ export const leftovers: Checker = function* (story, plan) {
     if (held !== undefined && before !== held) purged.set(name, held)
     // The homes are those that the node knew of when it began to drop the copy.
     const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
-    // The tombstone of a key that had no object has the nodes' N, whatever the puts of the plan ask for.
+    // The tombstone of a key that had no object has the nodes' N, whatever the puts of the plan ask
+    // for.
     const { n } = held?.siblings.every((version) => version.quorum === undefined)
       ? quorum
       : quorumOf(plan, key)

@@ -1,9 +1,10 @@
-// Checks that a simulated client's call with an idempotency key has at most one effect, however often it is retried (docs/internals/replication.md,
-// "Retries").
+// Checks that a simulated client's call with an idempotency key has at most one effect, however
+// often it is retried (docs/internals/replication.md, "Retries").
 //
-// The test object is the ledger (world/programs.ts). It counts how often each call has changed it, and names the call that made each
-// version. As the manual says, a call may still run twice if two coordinators do not see each other's write. That includes an attempt
-// that its retry has overtaken, if it does not find the retry's receipt.
+// The test object is the ledger (world/programs.ts). It counts how often each call has changed it,
+// and names the call that made each version. As the manual says, a call may still run twice if two
+// coordinators do not see each other's write. That includes an attempt that its retry has
+// overtaken, if it does not find the retry's receipt.
 import {
   compareDots,
   decodeValue,
@@ -35,7 +36,10 @@ export interface Overtaken {
   readonly retry: Operation
 }
 
-/** Overtaken attempts whose coordinator may not remember the retry: it is another node, or has restarted since. */
+/**
+ * Overtaken attempts whose coordinator may not remember the retry: it is another node, or has
+ * restarted since.
+ */
 export function overtaken({ byCall, starts }: Story): Overtaken[] {
   const attempts = [...byCall.values()].filter(({ id }) => id !== undefined)
   return [...Map.groupBy(attempts, ({ id }) => id).values()].flatMap(
@@ -55,8 +59,9 @@ export function overtaken({ byCall, starts }: Story): Overtaken[] {
 }
 
 /**
- * Whether an overtaken attempt that wrote a record with `vector` could not find the receipt of its retry. There are three causes: its coordinator had not
- * seen the retry's write, later receipts had displaced the retry's, or a wrong clock made that expire. False if the retry left no receipt.
+ * Whether an overtaken attempt that wrote a record with `vector` could not find the receipt of its
+ * retry. There are three causes: its coordinator had not seen the retry's write, later receipts had
+ * displaced the retry's, or a wrong clock made that expire. False if the retry left no receipt.
  *
  * @param written the vector that the retry wrote, whose latest receipt is its own
  */
@@ -70,10 +75,15 @@ export function missesReceipt(vector: VersionVector, written: VersionVector, pla
   )
 }
 
-/** Clocks that differ by more than this can make another coordinator's write look older than it is. */
+/**
+ * Clocks that differ by more than this can make another coordinator's write look older than it is.
+ */
 const SKEW_MS = 60_000
 
-/** Whether a coordinator may overlook another one's write: a wrong clock dates it before the call, or it was pruned from the vector. */
+/**
+ * Whether a coordinator may overlook another one's write: a wrong clock dates it before the call,
+ * or it was pruned from the vector.
+ */
 export function missesOtherWriters(plan: Plan): boolean {
   return maxClockSkew(plan) > SKEW_MS || mayResurrect(plan)
 }
@@ -88,7 +98,8 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
   /** The vector of the record in which a call first took effect. */
   const firstRuns = new Map<string, VersionVector>()
   const violations = new Map<string, Violation>()
-  // A stored merge that needs no onMerge repeats a state, with the name of its last call, but runs nothing.
+  // A stored merge that needs no onMerge repeats a state, with the name of its last call, but runs
+  // nothing.
   const seen = derivedVersions(story.only('sent', 'stored'))
   /** The record in which a node first showed a version that a call had made, by `node call`. */
   const made = new Map<string, { readonly record: ObjectRecord; readonly at: Millis }>()
@@ -106,7 +117,8 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
       const firstRun = firstRuns.get(call) ?? record.context
       firstRuns.set(call, firstRun)
       const isAgainHere = before.record !== record
-      // A node's first run of a call is wrong only if the ledger shows an earlier run, which the node had to notice.
+      // A node's first run of a call is wrong only if the ledger shows an earlier run, which the
+      // node had to notice.
       const isFirstRunAllowed = missesOthers || runsIn(ledger)[call] === 1
       if (violations.has(call) || (!isAgainHere && isFirstRunAllowed)) continue
       const hasRestarted = story.starts.some(
@@ -136,7 +148,10 @@ function callOf({ request }: Operation): unknown {
   return request.op === 'get' ? request.payload && decodeValue(request.payload) : tagOf(request)
 }
 
-/** Reports deletes without a context that ran twice. Such a delete removes whatever is there, so its second run would remove later writes. */
+/**
+ * Reports deletes without a context that ran twice. Such a delete removes whatever is there, so its
+ * second run would remove later writes.
+ */
 function* blindDeletes({ byCall }: Story): Iterable<Violation> {
   const tombstones = new Map<string, string>()
   for (const attempt of byCall.values()) {

@@ -1,9 +1,10 @@
-// Checks how timers, lifetimes, quorums and code merge (docs/build/objects/concurrent.md). It follows
-// the test object `diary` (world/diary.ts), whose state says which values they may have.
+// Checks how timers, lifetimes, quorums and code merge (docs/build/objects/concurrent.md). It
+// follows the test object `diary` (world/diary.ts), whose state says which values they may have.
 //
 // 1. Once versions are merged, each timer and the quorum have the value of their last change. Of
-//    concurrent changes, any may win, except that setting a timer beats clearing it. A timer that has
-//    run without the other side's request is due again. The lifetime is that of the longest side.
+//    concurrent changes, any may win, except that setting a timer beats clearing it. A timer that
+//    has run without the other side's request is due again. The lifetime is that of the longest
+//    side.
 // 2. No timer runs at a time from which it was moved or cleared by a version that the node holds.
 // 3. Replaced code answers no get that knows of the deploy.
 import { type Dot, decodeValue, type Key, type Millis, type Sibling } from '@halley/model'
@@ -64,7 +65,10 @@ function isPostponed(due: Millis, allowed: readonly number[], now: Millis): bool
   return allowed.some((first) => first !== UNSET && first <= now && first < due)
 }
 
-/** A merge remembers only the earlier of two times. It holds for both, if a clearing has seen only that one. */
+/**
+ * A merge remembers only the earlier of two times. It holds for both, if a clearing has seen only
+ * that one.
+ */
 function isLeftByMerge(diary: Diary, part: Part, value: number): boolean {
   const isCleared = diary.notes.some(
     (note) => note.part === part && note.value === UNSET && !note.isReplaced

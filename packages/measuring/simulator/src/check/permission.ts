@@ -1,10 +1,12 @@
-// Checks that only one coordinator gets permission to write. The origin (the client's node) may hand a request to several coordinators in
-// succession, so a write that must not happen twice needs its permission:
+// Checks that only one coordinator gets permission to write. The origin (the client's node) may
+// hand a request to several coordinators in succession, so a write that must not happen twice needs
+// its permission:
 //
 //   origin ── request ──► coordinator ── confirm ──► origin ── confirmed ──► coordinator, which now writes
 //
 // 1. Only one coordinator gets permission, and only once, even if the request has reached it twice.
-// 2. From then on, no other coordinator is asked, unless that one declines the request, and so gives the permission back.
+// 2. From then on, no other coordinator is asked, unless that one declines the request, and so
+//    gives the permission back.
 // 3. A delete without a context needs permission, unless the coordinator is also the origin.
 import type { ClientRequest, NodeId } from '@halley/model'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
@@ -31,7 +33,10 @@ export const permission: Checker = (story, plan) => {
 function* secondPermissions({ only }: Story, holders: Holders): Iterable<Violation> {
   /** By the origin and the id of its message `request`. */
   const handovers = new Map<string, Handover>()
-  /** The handover that each message `confirm` is about, by the origin, the coordinator and the id of that message. */
+  /**
+   * The handover that each message `confirm` is about, by the origin, the coordinator and the id of
+   * that message.
+   */
   const asked = new Map<string, Handover | undefined>()
   for (const event of only('received', 'sent')) {
     const { node, message, at } = event
@@ -63,13 +68,17 @@ function* secondPermissions({ only }: Story, holders: Holders): Iterable<Violati
           message: `${node} gives ${event.to} permission to write, although ${holder} has it`,
           at
         }
-      // A paused origin receives the refusal before it sends the permission, which then means nothing.
+      // A paused origin receives the refusal before it sends the permission, which then means
+      // nothing.
       if (!handover.isDeclined) holders.set(handover.request, event.to)
     }
   }
 }
 
-/** Rule 3. All attempts at a call get the response to the one that was carried out, so the permission of any of them counts. */
+/**
+ * Rule 3. All attempts at a call get the response to the one that was carried out, so the
+ * permission of any of them counts.
+ */
 function* deletesWithoutPermission({ byCall }: Story, holders: Holders): Iterable<Violation> {
   for (const attempts of Map.groupBy(byCall.values(), ({ id, call }) => id ?? call).values())
     for (const attempt of attempts) {

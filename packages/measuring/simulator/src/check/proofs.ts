@@ -1,5 +1,5 @@
-// Checks the signatures (proofs) of simulated users: a signed request is accepted however it is routed between nodes, and a forged one is
-// refused.
+// Checks the signatures (proofs) of simulated users: a signed request is accepted however it is
+// routed between nodes, and a forged one is refused.
 import { VERIFIER } from '../world/users.ts'
 import type { Checker, Violation } from './story.ts'
 

@@ -1,12 +1,16 @@
-// Checks that a refused put of a simulated run has written nothing (docs/start/consistency.md, "After an error"). The danger is a second
-// coordinator: it must not refuse for good what the first one has written, or is about to write.
-// Each put writes a unique text, its tag (tags.ts), by which its versions are found in the story, the record of the run.
+// Checks that a refused put of a simulated run has written nothing (docs/start/consistency.md,
+// "After an error"). The danger is a second coordinator: it must not refuse for good what the first
+// one has written, or is about to write.
+// Each put writes a unique text, its tag (tags.ts), by which its versions are found in the story,
+// the record of the run.
 //
 // A client may make several attempts at a put. What a refusal promises about them:
 // - With `details.outcome`: nothing.
 // - For load or for a signature: only this attempt has written nothing.
-// - For lack of storage: no attempt has written, unless the client itself has added `details.outcome`.
-// - Any other: no attempt has written, except at another coordinator whose write the refusing one had not seen (docs/internals/replication.md, "Retries").
+// - For lack of storage: no attempt has written, unless the client itself has added
+//   `details.outcome`.
+// - Any other: no attempt has written, except at another coordinator whose write the refusing one
+//   had not seen (docs/internals/replication.md, "Retries").
 import type { Dot, Failure, Key, Millis, NodeId } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
 import type { Plan } from '../plan/plan.ts'
@@ -15,10 +19,16 @@ import type { Checker, Operation, Story, Violation } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
 import { knows, nameOf, supersedes } from './versions.ts'
 
-/** Refusals that a node gives without looking for earlier attempts, or that it does not remember for later ones. */
+/**
+ * Refusals that a node gives without looking for earlier attempts, or that it does not remember for
+ * later ones.
+ */
 const OF_ONE_ATTEMPT = /^(BUSY|BUDGET_EXCEEDED|PROOF_\w+)$/
 
-/** The other failures with a status of 4xx that simulated puts meet, and the refusal for lack of room. */
+/**
+ * The other failures with a status of 4xx that simulated puts meet, and the refusal for lack of
+ * room.
+ */
 const OF_ALL_ATTEMPTS =
   /^(PRECONDITION_FAILED|REFUSED|HANDLER_THREW|SIBLINGS_FULL|RECORD_FULL|VALUE_TOO_LARGE|STORAGE_EXCEEDED)$/
 
@@ -41,7 +51,10 @@ export const refusals: Checker = (story, plan) => {
   })
 }
 
-/** The client adds `details.outcome` if the failure of an earlier attempt has said that its value may still appear (client/connection.ts). */
+/**
+ * The client adds `details.outcome` if the failure of an earlier attempt has said that its value
+ * may still appear (client/connection.ts).
+ */
 function isMarkedByClient({ byCall }: Story, { id, call }: Operation): boolean {
   return byCall
     .values()
@@ -55,7 +68,10 @@ function isMarkedByClient({ byCall }: Story, { id, call }: Operation): boolean {
     )
 }
 
-/** The versions with a tag that the put itself has made. An object that collects tags passes them on to its later versions. */
+/**
+ * The versions with a tag that the put itself has made. An object that collects tags passes them on
+ * to its later versions.
+ */
 function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[] {
   return dots.filter((dot) => {
     const name = nameOf(key, dot)
@@ -68,7 +84,10 @@ function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[]
   })
 }
 
-/** Whether the coordinator that refused the retry did not know of this version, which an earlier attempt has made. */
+/**
+ * Whether the coordinator that refused the retry did not know of this version, which an earlier
+ * attempt has made.
+ */
 function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, dot: Dot): boolean {
   const { key } = retry.request
   const author = story.authors.get(nameOf(key, dot))
@@ -82,7 +101,8 @@ function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, 
   const hasRestarted = story.starts.some(({ node, at }) => node === refuser && at > from && at < to)
   if (author === refuser && !hasRestarted) return false
   if (missesOtherWriters(plan) || story.damages.has(`${refuser} ${key}`)) return true
-  // The refuser knew the version if its failure names it, or if it had stored it before the retry was sent.
+  // The refuser knew the version if its failure names it, or if it had stored it before the retry
+  // was sent.
   const isNamed = new RegExp(`${dot.actor.slice(0, 8)}:${dot.counter}\\b`).test(failure.message)
   return !isNamed && storedAt(refuser) >= retry.askedAt
 }

@@ -1,7 +1,9 @@
-// Checks the puts without a context in a simulated run, which replace the plain values that they find:
+// Checks the puts without a context in a simulated run, which replace the plain values that they
+// find:
 //
-// 1. Such a put takes effect at most once. A second run would undo whatever was written or deleted since the first. As with any call, an attempt
-//    may still be repeated by a coordinator that does not see its write, or that cannot know of its retry (once.ts).
+// 1. Such a put takes effect at most once. A second run would undo whatever was written or deleted
+//    since the first. As with any call, an attempt may still be repeated by a coordinator that does
+//    not see its write, or that cannot know of its retry (once.ts).
 // 2. In a run without faults, no later get shows a value that was written before the put began.
 //
 // acknowledged.ts checks that it does not undo a write that began after it had ended.
@@ -27,7 +29,8 @@ export const replacing: Checker = function* (story, plan) {
     if (first === undefined || (isRetry && missesOtherWriters(plan))) continue
     const isOvertaken = late.some(({ retry }) => retry.id === id)
     for (const { version, record } of others) {
-      // Two coordinators that do not see each other's write make two equal versions, which readers see as one.
+      // Two coordinators that do not see each other's write make two equal versions, which readers
+      // see as one.
       if (isRetry && !knows(record.context, first.version.dot)) continue
       if (isOvertaken && missesReceipt(record.context, first.record.context, plan)) continue
       const message = `call ${call} is carried out again, as ${nameOf(request.key, version.dot)}`

@@ -1,7 +1,8 @@
-// Checks that nothing leaks: at the end of a simulated run, no node has work in flight, and copies await hinted handoff only for dead
-// nodes.
+// Checks that nothing leaks: at the end of a simulated run, no node has work in flight, and copies
+// await hinted handoff only for dead nodes.
 //
-// One exception: a timer event is retried forever if too few nodes are left for a quorum, or if the object has no budget.
+// One exception: a timer event is retried forever if too few nodes are left for a quorum, or if the
+// object has no budget.
 import { isScarce, type Plan, quorumOf } from '../plan/plan.ts'
 import type { Checker, Story } from './story.ts'
 

@@ -1,4 +1,5 @@
-// For simulated runs with ring placement, in which nodes join and leave explicitly: checks that all nodes agree on the members at the end.
+// For simulated runs with ring placement, in which nodes join and leave explicitly: checks that all
+// nodes agree on the members at the end.
 //
 // 1. Every live node has joined, and all live nodes know the same members.
 // 2. A node that has left holds no copies, and receives no requests.

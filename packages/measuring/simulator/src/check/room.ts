@@ -1,12 +1,14 @@
-// Checks the storage quotas in a simulated run: that of each owner (the node through which an object was put), and that of all objects
-// together. "Room" means space under a quota.
+// Checks the storage quotas in a simulated run: that of each owner (the node through which an
+// object was put), and that of all objects together. "Room" means space under a quota.
 //
-// A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
-// Deleting is always possible, and nodes with a secret accept all copies of other coordinators. The checker computes the sizes from the
-// stores in the trace. refusals.ts checks that a refused put has written nothing.
+// A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more
+// room than the versions it replaces. Deleting is always possible, and nodes with a secret accept
+// all copies of other coordinators. The checker computes the sizes from the stores in the trace.
+// refusals.ts checks that a refused put has written nothing.
 //
-// If homes may refuse copies, a run ends with these phases (../run/run.ts): `full look` reads all keys while the homes are full, `room` raises the
-// quotas, and `last look` reads again. Every third node of such a run has plenty of room (`isRoomy`), and is not checked.
+// If homes may refuse copies, a run ends with these phases (../run/run.ts): `full look` reads all
+// keys while the homes are full, `room` raises the quotas, and `last look` reads again. Every third
+// node of such a run has plenty of room (`isRoomy`), and is not checked.
 
 import {
   bytesByOwner,
@@ -25,8 +27,9 @@ import { type Checker, successOf, type Violation } from './story.ts'
 import { holds, knows, mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /**
- * A disk has to be over its quota for this long, because a write may wait nearly as long for its disk. A node that starts first has to
- * count what it holds, and one that was paused completes what it had begun.
+ * A disk has to be over its quota for this long, because a write may wait nearly as long for its
+ * disk. A node that starts first has to count what it holds, and one that was paused completes what
+ * it had begun.
  */
 const FULL_FOR_MS = 10_000
 
@@ -40,7 +43,10 @@ export const room: Checker = function* ({ only, authors }, plan) {
   const disks = new Map<NodeId, DiskUsage>()
   /** All records that any disk ever held, by key. */
   const records = new Map<string, ObjectRecord[]>()
-  /** Versions that their author has stored, or failed to store. The latter may come back from nodes that received them. */
+  /**
+   * Versions that their author has stored, or failed to store. The latter may come back from nodes
+   * that received them.
+   */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their authors. */
   const sent = new Map<string, Set<string>>()
@@ -70,7 +76,8 @@ export const room: Checker = function* ({ only, authors }, plan) {
     const ever = records.getOrInsert(key, [])
     if (record !== undefined) ever.push(record)
     if (isRoomy(plan, node)) continue
-    // A store with versions that this node has not made comes from another coordinator. Local state never does.
+    // A store with versions that this node has not made comes from another coordinator. Local state
+    // never does.
     if (record !== undefined && (madeHere.length === 0 || madeHere.length < change.versions))
       continue
     if (madeHere.length > 0 && madeHere.every(({ kind }) => kind === 'tombstone')) continue
@@ -100,7 +107,10 @@ export const room: Checker = function* ({ only, authors }, plan) {
   }
 }
 
-/** While homes are full, a get must not miss an acknowledged version that the final read finds, if quorums overlap. */
+/**
+ * While homes are full, a get must not miss an acknowledged version that the final read finds, if
+ * quorums overlap.
+ */
 export const full: Checker = ({ operations, stores }, plan) => {
   const acknowledged = new Set<string>()
   const lasting = new Map<string, { readonly key: string; readonly dot: Dot }>()
@@ -110,7 +120,8 @@ export const full: Checker = ({ operations, stores }, plan) => {
     if (success?.op === 'get' && operation.phase === 'last look')
       for (const { dot } of success.replies) lasting.set(nameOf(key, dot), { key, dot })
   }
-  // The final read may find a superseded version that has come back. A get is right to lack that one.
+  // The final read may find a superseded version that has come back. A get is right to lack that
+  // one.
   if (mayResurrect(plan))
     for (const [name, { key, dot }] of lasting)
       if (stores.some((store) => store.key === key && supersedes(store.record, dot)))
@@ -135,8 +146,9 @@ export const full: Checker = ({ operations, stores }, plan) => {
 }
 
 /**
- * Versions that the new record replaces, although this disk never held them: the coordinator has read them at other nodes. They count as
- * replaced, because they could have reached this disk a moment earlier.
+ * Versions that the new record replaces, although this disk never held them: the coordinator has
+ * read them at other nodes. They count as replaced, because they could have reached this disk a
+ * moment earlier.
  */
 function replacedRemotely(
   record: ObjectRecord,
@@ -152,7 +164,8 @@ function replacedRemotely(
   for (const sibling of read.flatMap(({ siblings }) => siblings)) {
     const { dot } = sibling
     if (knows(before.context, dot) || !supersedes(record, dot)) continue
-    // After a vector is pruned, a tombstone that it had superseded counts again, and in some plans a value.
+    // After a vector is pruned, a tombstone that it had superseded counts again, and in some plans
+    // a value.
     if (
       mayValuesResurrect ||
       sibling.kind === 'tombstone' ||
@@ -171,7 +184,9 @@ function sumsOf(siblings: readonly Sibling[], local: Uint8Array | null): Map<Own
   return sums
 }
 
-/** The record before a store, how many bytes each owner has gained, and how many versions are new. */
+/**
+ * The record before a store, how many bytes each owner has gained, and how many versions are new.
+ */
 interface Change {
   readonly before: ObjectRecord
   readonly grown: ReadonlyMap<OwnerMark, number>

@@ -1,4 +1,5 @@
-// Checks that each simulated node runs the events of an object one at a time, even while a handler waits for an answer from the network.
+// Checks that each simulated node runs the events of an object one at a time, even while a handler
+// waits for an answer from the network.
 import { WAITS } from '../world/sandbox.ts'
 import type { Checker } from './story.ts'
 

@@ -1,17 +1,26 @@
-// Checks that two shortcuts for gets still read as many copies as an ordinary get (packages/dht/request-path/src/request/plan.ts). Each saves a round trip.
-// In a checked get, the coordinator answers from its own copy while the origin reads a second home. With `with-copy`, the origin sends its own copy along
-// with the request.
+// Checks that two shortcuts for gets still read as many copies as an ordinary get
+// (packages/dht/request-path/src/request/plan.ts). Each saves a round trip. In a checked get, the
+// coordinator answers from its own copy while the origin reads a second home. With `with-copy`, the
+// origin sends its own copy along with the request.
 import type { Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker } from './story.ts'
 import { knowsAll } from './versions.ts'
 
-/** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
+/**
+ * In a checked get, the answer from the coordinator's own copy reaches the client only if it covers
+ * the copy of the second home.
+ */
 export const checked: Checker = function* ({ only }) {
-  /** The version vectors in the answers to reads, by `origin rpc`. The origin is the client's node. */
+  /**
+   * The version vectors in the answers to reads, by `origin rpc`. The origin is the client's node.
+   */
   const copies = new Map<string, VersionVector>()
-  /** For each answer from a coordinator's own copy: the read of the second home, which the origin sent just before the request. */
+  /**
+   * For each answer from a coordinator's own copy: the read of the second home, which the origin
+   * sent just before the request.
+   */
   const checks = new Map<readonly Reply[], string>()
   for (const event of only('received', 'answered')) {
     if (event.type === 'received') {
@@ -33,8 +42,8 @@ export const checked: Checker = function* ({ only }) {
 }
 
 /**
- * The versions that the client's node sends along with a request are those on its disk. Runs with faults are skipped, because a fault can make
- * a node discard its copy.
+ * The versions that the client's node sends along with a request are those on its disk. Runs with
+ * faults are skipped, because a fault can make a node discard its copy.
  */
 export const withCopy: Checker = function* ({ only }, plan) {
   if (!isCalm(plan)) return

@@ -1,10 +1,14 @@
-// Checks that a node of a simulated run shrinks a value to a tombstone only once it has expired, whatever the node's own clock shows.
+// Checks that a node of a simulated run shrinks a value to a tombstone only once it has expired,
+// whatever the node's own clock shows.
 import { endOfLife, type Millis } from '@halley/model'
 import type { Checker } from './story.ts'
 import { nameOf } from './versions.ts'
 
 export const shrinking: Checker = function* ({ stores, clocks }) {
-  /** The earliest end of each value, by its name. A version with code may take a shorter lifetime from a sibling. */
+  /**
+   * The earliest end of each value, by its name. A version with code may take a shorter lifetime
+   * from a sibling.
+   */
   const ends = new Map<string, Millis>()
   for (const { node, key, record, at } of stores)
     for (const { dot, kind, code, expiresAt } of record.siblings) {

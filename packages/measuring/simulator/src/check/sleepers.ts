@@ -1,6 +1,8 @@
-// A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
-// cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node sets a copy aside
-// if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
+// A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the
+// grace time), either asleep ("sleepers") or cut off. Their old copies may belong to objects that
+// were deleted since, and whose tombstones were purged. So such a node sets a copy aside if the
+// key's replicas (homes) that stayed up know none of its versions. The rules are in
+// dht/replication/src/repair/long-absence.ts.
 import {
   clientTimeOf,
   type Dot,
@@ -27,7 +29,10 @@ export function fewestWitnesses(plan: Plan, key: Key): number {
   return isOpenNetwork || quorumOf(plan, key).n < quorum.n ? WITNESSES : 1
 }
 
-/** How many uptime records a node writes within the grace time. After a sleep, the last one tells when it fell asleep. */
+/**
+ * How many uptime records a node writes within the grace time. After a sleep, the last one tells
+ * when it fell asleep.
+ */
 const UPTIME_RECORDS_IN_GRACE = 16
 
 /** Allows for the difference of clocks, and for the time until a new node is known as a home. */
@@ -36,13 +41,18 @@ const NOTICE_MS = 5_000
 const BEHIND = { ...AHEAD, offsetMs: -AHEAD.offsetMs }
 
 export class Absences {
-  /** Nodes that cannot tell what was deleted: those that were away, and those that joined after, or shortly before, the first one fell asleep. */
+  /**
+   * Nodes that cannot tell what was deleted: those that were away, and those that joined after, or
+   * shortly before, the first one fell asleep.
+   */
   readonly absentees: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
   /** The wall time by which all sleepers were asleep. */
   readonly #asleepAt: Millis
-  /** The earliest wall time at which each node that joined during the run may seem to have joined. */
+  /**
+   * The earliest wall time at which each node that joined during the run may seem to have joined.
+   */
   readonly #joinedAt = new Map<NodeId, Millis>()
 
   constructor(story: Story, plan: Plan) {
@@ -54,7 +64,8 @@ export class Absences {
     const late = faults.flatMap((step) =>
       step.do === 'join' && step.atMs >= begin ? [step.node] : []
     )
-    // All other faults are shorter than the grace time. But the sleeper may be the only relay of other nodes.
+    // All other faults are shorter than the grace time. But the sleeper may be the only relay of
+    // other nodes.
     const cutOff = sleeps.length === 0 ? new Set<NodeId>() : unreached(story, graceMs - noticeMs)
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
     this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
@@ -69,7 +80,10 @@ export class Absences {
     return node !== undefined && this.#away.has(node)
   }
 
-  /** Whether the home can tell that the copy's object was deleted. An isolated node may have written its copy after a latecomer joined. */
+  /**
+   * Whether the home can tell that the copy's object was deleted. An isolated node may have written
+   * its copy after a latecomer joined.
+   */
   isWitness(home: NodeId, { siblings }: ObjectRecord): boolean {
     if (!this.absentees.has(home)) return true
     const joinedAt = this.#joinedAt.get(home) ?? 0
@@ -79,7 +93,10 @@ export class Absences {
     )
   }
 
-  /** Whether the node was away past the grace time, and the clients' writes in the copy are from before that. */
+  /**
+   * Whether the node was away past the grace time, and the clients' writes in the copy are from
+   * before that.
+   */
   isFromBefore({ siblings }: ObjectRecord, node: NodeId, at: Millis): boolean {
     return (
       this.#away.has(node) &&
@@ -91,7 +108,10 @@ export class Absences {
   }
 }
 
-/** Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after its last uptime record. */
+/**
+ * Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after
+ * its last uptime record.
+ */
 function seemingNewcomers({ nodes, clocks, faults, world }: Plan): NodeId[] {
   const readingAt = (node: NodeId, at: Millis): Millis =>
     readingOf(clocks[nodes.indexOf(node)] ?? TRUE_CLOCK, at)
@@ -116,7 +136,10 @@ function unreached({ only }: Story, ms: Millis): Set<NodeId> {
   return nodes
 }
 
-/** Whether a sleeper once had hints of the key for all other homes. It then cannot know that any home has received the key. */
+/**
+ * Whether a sleeper once had hints of the key for all other homes. It then cannot know that any
+ * home has received the key.
+ */
 export function wasKeptForAll(
   { only }: Story,
   sleepers: ReadonlySet<NodeId>,
@@ -137,7 +160,10 @@ export function wasKeptForAll(
 /** The messages that count as contact (dht/replication/src/repair/contacts.ts). */
 const ABOUT_COPIES: ReadonlySet<string> = new Set(['write', 'stored', 'sums'])
 
-/** Whether the sleeper holds a version, and for each of these homes has either kept a hint, or had no contact between the write and its sleep. */
+/**
+ * Whether the sleeper holds a version, and for each of these homes has either kept a hint, or had
+ * no contact between the write and its sleep.
+ */
 export function wasUnconfirmed(
   { only, stores, clocks }: Story,
   { world }: Plan,
@@ -146,7 +172,8 @@ export function wasUnconfirmed(
   const holding = stores.filter((store) => store.key === key && knows(store.record.context, dot))
   if (!holding.some((store) => store.node === node)) return false
   const writtenAt = holding[0]!.at
-  // The sleeper has to compare its own clock with the writer's, unless the message itself brings a version that is as late.
+  // The sleeper has to compare its own clock with the writer's, unless the message itself brings a
+  // version that is as late.
   const stampedAt = Math.max(...holding[0]!.record.siblings.map(clientTimeOf))
   const seemsLater = ({ at, message }: EventOf<'received'>): boolean =>
     clocks.earliest(node, at, at) >= stampedAt ||

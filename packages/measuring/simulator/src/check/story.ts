@@ -1,7 +1,9 @@
-// The input of every checker: the Story, which is the trace of a simulated run, indexed by request, node and key.
+// The input of every checker: the Story, which is the trace of a simulated run, indexed by request,
+// node and key.
 //
-// A checker does not trust the nodes. It knows what clients asked and were answered, which messages passed, and what the disks hold. The
-// only thing taken from a node's own report is its work in flight.
+// A checker does not trust the nodes. It knows what clients asked and were answered, which messages
+// passed, and what the disks hold. The only thing taken from a node's own report is its work in
+// flight.
 
 import type {
   ClientRequest,
@@ -31,9 +33,15 @@ export interface Violation {
 
 export interface Story {
   readonly events: readonly TraceEvent[]
-  /** The events of these types, in order. This is much faster than skipping the others, most of which are messages. */
+  /**
+   * The events of these types, in order. This is much faster than skipping the others, most of
+   * which are messages.
+   */
   readonly only: <T extends TraceEvent['type']>(...types: T[]) => readonly EventOf<T>[]
-  /** All calls, in the order in which they were made. A call that was retried lasts from its first attempt to the answer to its last. */
+  /**
+   * All calls, in the order in which they were made. A call that was retried lasts from its first
+   * attempt to the answer to its last.
+   */
   readonly operations: readonly Operation[]
   /** Every attempt at a call, by its number. */
   readonly byCall: ReadonlyMap<number, Operation>
@@ -204,7 +212,10 @@ export function successOf({ answers }: Operation): (ClientResponse & { ok: true 
   return first?.response.ok === true ? first.response : undefined
 }
 
-/** Whether a pong has shown the node another clock before `from`, and the node has not restarted between that and `until`. */
+/**
+ * Whether a pong has shown the node another clock before `from`, and the node has not restarted
+ * between that and `until`.
+ */
 export function hasComparedClock(
   { starts, only }: Story,
   node: NodeId,

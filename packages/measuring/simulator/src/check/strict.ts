@@ -1,14 +1,17 @@
-// Checks strict quorums in a simulated run. With this option of ring placement, only a key's own replicas (homes) count towards a quorum,
-// and no fallback nodes. A get then sees every write that was acknowledged before it began, whatever fails and however the network is
-// partitioned.
+// Checks strict quorums in a simulated run. With this option of ring placement, only a key's own
+// replicas (homes) count towards a quorum, and no fallback nodes. A get then sees every write that
+// was acknowledged before it began, whatever fails and however the network is partitioned.
 //
-// This holds once all members know each other, until they change or a copy of the key is lost, and if quorums overlap.
+// This holds once all members know each other, until they change or a copy of the key is lost, and
+// if quorums overlap.
 import type { Dot, Key, Millis, ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { type Checker, endOf, successOf, type Violation } from './story.ts'
 import { EVER_MS, forgetsWithin, isPurgeable, knows, nameOf, remembered } from './versions.ts'
 
-/** Steps of a plan that change which nodes are homes. A dead node stays a home until it is removed. */
+/**
+ * Steps of a plan that change which nodes are homes. A dead node stays a home until it is removed.
+ */
 const CHANGES_OF_MEMBERS: ReadonlySet<string> = new Set(['join', 'leave', 'remove'])
 
 export const strict: Checker = (story, plan) => {
@@ -67,7 +70,10 @@ export const strict: Checker = (story, plan) => {
   })
 }
 
-/** Whether the key's read and write quorums overlap. A read begins with the default N and R, and learns the object's only from a node that has it. */
+/**
+ * Whether the key's read and write quorums overlap. A read begins with the default N and R, and
+ * learns the object's only from a node that has it.
+ */
 function overlaps(plan: Plan, key: string): boolean {
   const { n, r, w } = quorumOf(plan, key)
   const usual = plan.world.node.quorum

@@ -1,5 +1,5 @@
-// A helper for checkers. Each put of a simulated client writes a unique text, its tag. The checkers follow the put by this tag, however an
-// object transforms the value.
+// A helper for checkers. Each put of a simulated client writes a unique text, its tag. The checkers
+// follow the put by this tag, however an object transforms the value.
 
 import {
   type ClientRequest,
@@ -79,7 +79,10 @@ export class TagHistory {
           for (const tag of tagsIn(state)) this.#held.add(`${key} ${tag}`)
   }
 
-  /** Whether the final read returned the tag. If it could not read the key, a disk that holds the tag suffices. */
+  /**
+   * Whether the final read returned the tag. If it could not read the key, a disk that holds the
+   * tag suffices.
+   */
   isReadable(key: Key, tag: string): boolean {
     return (
       this.#readable.has(`${key} ${tag}`) || (!this.#keysRead.has(key) && this.isHeld(key, tag))
@@ -90,7 +93,10 @@ export class TagHistory {
     return this.#held.has(`${key} ${tag}`)
   }
 
-  /** The dots of the versions that ever contained the tag. Several coordinators may have carried out the same put. */
+  /**
+   * The dots of the versions that ever contained the tag. Several coordinators may have carried out
+   * the same put.
+   */
   dotsOf(key: Key, tag: string): Dot[] {
     return this.versionsOf(key, tag).map(({ version }) => version.dot)
   }
@@ -113,7 +119,10 @@ export class TagHistory {
     return this.#tombstones.get(key)?.find((vector) => knows(vector, dot))
   }
 
-  /** When the last disk that held the tag gave it up: Infinity if one still holds it, and undefined if none ever did. */
+  /**
+   * When the last disk that held the tag gave it up: Infinity if one still holds it, and undefined
+   * if none ever did.
+   */
   heldUntil(key: Key, tag: string): Millis | undefined {
     const holders = new Set<NodeId>()
     let until: Millis | undefined

@@ -1,7 +1,9 @@
-// Checks that the timers of objects fire when they should in a simulated run. A timer belongs either to the object or to each replica.
+// Checks that the timers of objects fire when they should in a simulated run. A timer belongs
+// either to the object or to each replica.
 //
-// 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node,
-//    unless that node has left requests for the key to the next home, or the clocks differ by about as long as the next home waits.
+// 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without
+//    faults it runs once, at one node, unless that node has left requests for the key to the next
+//    home, or the clocks differ by about as long as the next home waits.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
 import {
   decodeValue,
@@ -22,7 +24,8 @@ import { EVER_MS, hasClockJump, mayResurrect, nameOf } from './versions.ts'
 const check = 'timers'
 
 export const timers: Checker = (story, plan) => [
-  // An event may run again if a storage quota refuses its result, or if the version before it comes back.
+  // An event may run again if a storage quota refuses its result, or if the version before it comes
+  // back.
   ...(isCalm(plan) && !lacksRoom(plan) && !mayResurrect(plan) ? runTwice(story, plan) : []),
   ...repeated(story),
   ...(isScarce(plan) ? [] : overdue(story, plan)),
@@ -35,7 +38,8 @@ function* runTwice({ only }: Story, plan: Plan): Iterable<Violation> {
   const withSiblings = plan.keys
     .filter(({ program = '' }) => TICKING.has(program))
     .map(({ key }) => key)
-  // A tick takes no lock, so it may run beside the put of a home that has borrowed one. It then yields to that put, and runs again.
+  // A tick takes no lock, so it may run beside the put of a home that has borrowed one. It then
+  // yields to that put, and runs again.
   const lent = new Set(
     only('sent').flatMap(({ message }) => (message.type === 'lock' ? message.key : []))
   )
@@ -52,7 +56,9 @@ function* runTwice({ only }: Story, plan: Plan): Iterable<Violation> {
   }
 }
 
-/** Whether a home whose clock is ahead may stop waiting before the first home has recorded its tick. */
+/**
+ * Whether a home whose clock is ahead may stop waiting before the first home has recorded its tick.
+ */
 function mayTakeOverEarly({ clocks, world: { node } }: Plan): boolean {
   const offsets = clocks.map(({ offsetMs }) => offsetMs)
   const skewMs = Math.max(...offsets) - Math.min(...offsets)
@@ -71,7 +77,10 @@ function* repeated({ only }: Story): Iterable<Violation> {
   }
 }
 
-/** Timers that are due in hours, or that have been long overdue at the end although enough nodes are left for a quorum. */
+/**
+ * Timers that are due in hours, or that have been long overdue at the end although enough nodes are
+ * left for a quorum.
+ */
 function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   const trusted = story.clocks.latestTrusted(story.endedAt)
   for (const node of story.live) {
@@ -98,7 +107,10 @@ function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   }
 }
 
-/** Whether the node that set a timer had heard no peer's time since it started. It could not tell that its clock was wrong. */
+/**
+ * Whether the node that set a timer had heard no peer's time since it started. It could not tell
+ * that its clock was wrong.
+ */
 function wasSetInIsolation(story: Story, key: Key, due: Millis): boolean {
   const hasTimer = ({ timers = [] }: Sibling): boolean => timers.some((timer) => timer.due === due)
   const first = story.stores.find(
@@ -110,7 +122,10 @@ function wasSetInIsolation(story: Story, key: Key, due: Millis): boolean {
   return author !== undefined && !hasComparedClock(story, author, first.askedAt)
 }
 
-/** Versions of the test object `clock` (world/programs.ts) that lost their timer before it had run BEATS times. */
+/**
+ * Versions of the test object `clock` (world/programs.ts) that lost their timer before it had run
+ * BEATS times.
+ */
 function* lostTimers({ held }: Story): Iterable<Violation> {
   const hasLostTimer = ({ code, state, timers = [] }: Sibling): boolean =>
     code !== undefined &&
@@ -126,7 +141,10 @@ function* lostTimers({ held }: Story): Iterable<Violation> {
 /** This covers the time that a home waits for the homes before it, and the difference of clocks. */
 const LATE_MS = 60_000
 
-/** The due times of the events that a replica's local state records. The packed state begins with its incarnation, which `unpackLocal` asks for. */
+/**
+ * The due times of the events that a replica's local state records. The packed state begins with
+ * its incarnation, which `unpackLocal` asks for.
+ */
 function ticksIn(packed: Uint8Array): number[] {
   const incarnation = Buffer.from(packed.subarray(0, 16)).toString('latin1')
   const local = unpackLocal([incarnation], packed)

@@ -1,8 +1,11 @@
-// Checks that simulated nodes do not malfunction: they do not throw, others can decode their messages, and their deadlines advance.
+// Checks that simulated nodes do not malfunction: they do not throw, others can decode their
+// messages, and their deadlines advance.
 import { MALFORMED } from '../world/trace.ts'
 import type { Story, Violation } from './story.ts'
 
-/** A node never throws, never fails an assertion, and never sends a message that cannot be decoded. */
+/**
+ * A node never throws, never fails an assertion, and never sends a message that cannot be decoded.
+ */
 export function* unbroken({ events }: Pick<Story, 'events'>): Iterable<Violation> {
   const check = 'unbroken'
   for (const event of events) {
@@ -19,7 +22,10 @@ export function* unbroken({ events }: Pick<Story, 'events'>): Iterable<Violation
   }
 }
 
-/** A node that is woken at its deadline names a later one, or none. Otherwise a driver would wake it in an endless loop. */
+/**
+ * A node that is woken at its deadline names a later one, or none. Otherwise a driver would wake it
+ * in an endless loop.
+ */
 export function* progress({ events }: Pick<Story, 'events'>): Iterable<Violation> {
   for (const event of events) {
     if (event.type !== 'ticked' || event.next === undefined || event.next > event.now) continue

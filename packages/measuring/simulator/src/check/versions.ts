@@ -1,7 +1,9 @@
-// The checkers' own implementation of version vectors, and what the checkers may still expect when a run prunes them. A vector maps each
-// writer (actor) to a counter. An "event" is one write, and its id (a writer and a counter) is a dot.
+// The checkers' own implementation of version vectors, and what the checkers may still expect when
+// a run prunes them. A vector maps each writer (actor) to a counter. An "event" is one write, and
+// its id (a writer and a counter) is a dot.
 //
-// The packages under test have the same functions. The checkers do not use those, because a fault there would then hide itself.
+// The packages under test have the same functions. The checkers do not use those, because a fault
+// there would then hide itself.
 import {
   type Actor,
   type Dot,
@@ -42,12 +44,14 @@ export const EVER_MS: Millis = 3_600_000
 const FAULTS_MS: Millis = 10_000
 
 /**
- * Whether superseded versions may come back in this run, because vectors drop entries while a fault still lasts. There are two ways:
+ * Whether superseded versions may come back in this run, because vectors drop entries while a fault
+ * still lasts. There are two ways:
  *
- * - A copy was out of reach when its versions were superseded. When it is back, no vector knows that any more. Clocks that differ make
- *   this likelier: an event of a clock that is ahead makes all other events look older.
- * - In a ring, a home died, and no operator removes it. Copies are then kept for it until the grace time has passed, which is longer than
- *   vectors remember.
+ * - A copy was out of reach when its versions were superseded. When it is back, no vector knows
+ *   that any more. Clocks that differ make this likelier: an event of a clock that is ahead makes
+ *   all other events look older.
+ * - In a ring, a home died, and no operator removes it. Copies are then kept for it until the grace
+ *   time has passed, which is longer than vectors remember.
  *
  * The result is cached, because the checkers ask about the same plan for every store.
  */
@@ -80,8 +84,9 @@ export function hasClockJump(plan: Plan): boolean {
 }
 
 /**
- * The part of `vector` that a node whose own vector is `by` must still know. Actors without an entry in `by` do not count if vectors drop
- * entries within the run. Nothing counts if superseded versions may come back.
+ * The part of `vector` that a node whose own vector is `by` must still know. Actors without an
+ * entry in `by` do not count if vectors drop entries within the run. Nothing counts if superseded
+ * versions may come back.
  */
 export function remembered(vector: VersionVector, by: VersionVector, plan: Plan): VersionVector {
   if (Object.keys(by).length === 0 || !forgetsWithin(EVER_MS, plan)) return vector
@@ -125,8 +130,8 @@ export function supersedes(record: ObjectRecord, dot: Dot): boolean {
 const NOTHING: ObjectRecord = { context: {}, siblings: [] }
 
 /**
- * The record, or an empty one if the object was deleted or has expired at least the grace time ago. One home may then have purged the
- * tombstone already, and another one not yet.
+ * The record, or an empty one if the object was deleted or has expired at least the grace time ago.
+ * One home may then have purged the tombstone already, and another one not yet.
  *
  * @param now the latest time that a clock has shown
  */
@@ -150,8 +155,8 @@ export function isPurgeable(
 }
 
 /**
- * The node that made each version, by its `nameOf`: the first one to send it or to store it. The other homes may store it before its
- * coordinator has.
+ * The node that made each version, by its `nameOf`: the first one to send it or to store it. The
+ * other homes may store it before its coordinator has.
  */
 export function authorsIn(events: readonly TraceEvent[]): Map<string, NodeId> {
   const authors = new Map<string, NodeId>()
@@ -173,8 +178,8 @@ function* writtenVersions(events: readonly TraceEvent[]) {
 }
 
 /**
- * The names of the versions that nodes have derived. The disks alone do not tell: a version may yield
- * before it is stored.
+ * The names of the versions that nodes have derived. The disks alone do not tell: a version may
+ * yield before it is stored.
  */
 export function derivedVersions(events: readonly TraceEvent[]): Set<string> {
   const derived = new Set<string>()

@@ -1,6 +1,7 @@
-// Checks that watchers (clients that follow an object's changes) do not miss the last state. Some time after all faults are over, each
-// simulated watcher has been shown the object as its replicas have it. In a run without faults, they are also shown each write that is not
-// immediately followed by another. The watcher of an object whose onGet changes it is shown a failure.
+// Checks that watchers (clients that follow an object's changes) do not miss the last state. Some
+// time after all faults are over, each simulated watcher has been shown the object as its replicas
+// have it. In a run without faults, they are also shown each write that is not immediately followed
+// by another. The watcher of an object whose onGet changes it is shown a failure.
 import {
   activeSiblings,
   covers,
@@ -53,10 +54,16 @@ export const watched: Checker = (story, plan) => {
   })
 }
 
-/** Less than the time between two polls of a watched key. A watcher that is shown a write this soon must have been notified of it. */
+/**
+ * Less than the time between two polls of a watched key. A watcher that is shown a write this soon
+ * must have been notified of it.
+ */
 const PROMPT_MS = 2_000
 
-/** In a run without faults, watchers are shown each put within PROMPT_MS, unless another write follows it. */
+/**
+ * In a run without faults, watchers are shown each put within PROMPT_MS, unless another write
+ * follows it.
+ */
 export const prompt: Checker = ({ only, operations }, plan) => {
   if (plan.watchers.length === 0 || !isCalm(plan)) return []
   const shown = only('shown')

@@ -5,7 +5,10 @@ import { DISHONEST_SEED, ODD_SEED, ORDERED_SEED } from '../plan/plan.ts'
 export const USAGE =
   'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --ordered draws worlds with ordered objects, --dishonest with owned keys and nodes that lie, --odd with odd participants; --workers N sets the number of threads'
 
-/** The flags that choose a kind of simulation (a "family"), each with the letter that its seeds begin with. */
+/**
+ * The flags that choose a kind of simulation (a "family"), each with the letter that its seeds
+ * begin with.
+ */
 export const FAMILIES = [
   { flag: 'ordered', prefix: ORDERED_SEED },
   { flag: 'dishonest', prefix: DISHONEST_SEED },

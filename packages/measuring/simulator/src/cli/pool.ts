@@ -1,16 +1,21 @@
-// Runs the simulations of many seeds on several worker threads. Each thread asks for a few seeds at a time.
+// Runs the simulations of many seeds on several worker threads. Each thread asks for a few seeds at
+// a time.
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { type Mode, type Report, reportSeed } from './report.ts'
 
-/** Seeds that a thread gets at a time: enough to need few messages, and few enough that all threads finish at about the same time. */
+/**
+ * Seeds that a thread gets at a time: enough to need few messages, and few enough that all threads
+ * finish at about the same time.
+ */
 const BATCH = 8
 
 /** For fewer seeds, starting threads would take longer than it saves. */
 const WORTH_A_THREAD = 2 * BATCH
 
 /**
- * Runs the seeds, and calls `note` with the report of each run. `about` is roughly how many seeds there are.
+ * Runs the seeds, and calls `note` with the report of each run. `about` is roughly how many seeds
+ * there are.
  * @param next returns the next seed, or undefined if there are no more
  */
 export async function runAll(

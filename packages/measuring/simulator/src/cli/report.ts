@@ -1,4 +1,5 @@
-// What the simulator's command line prints: a summary of one run, or the failures and the totals of many.
+// What the simulator's command line prints: a summary of one run, or the failures and the totals of
+// many.
 
 import type { Way } from '@halley/cores'
 import { ORDERED_WAYS } from '../ordered/ways.ts'
@@ -94,7 +95,10 @@ function numberOf(seed: string): number {
   return Number.parseInt(seed.replace(/^\D/, ''), 10)
 }
 
-/** All routes ("ways") that a request can take to its copies (dht/request-path/src/request/plan.ts). The type keeps the list complete. */
+/**
+ * All routes ("ways") that a request can take to its copies (dht/request-path/src/request/plan.ts).
+ * The type keeps the list complete.
+ */
 export const WAYS = Object.keys({
   local: true,
   short: true,
@@ -103,10 +107,16 @@ export const WAYS = Object.keys({
   'one-replica': true
 } satisfies Record<Way, true>)
 
-/** A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way. */
+/**
+ * A search of at least this many runs fails if some way of a request was never taken, because the
+ * checks would say nothing about that way.
+ */
 const COVERING_RUNS = 300
 
-/** The totals are printed after every so many runs, so that the log of an interrupted search says how far it came. */
+/**
+ * The totals are printed after every so many runs, so that the log of an interrupted search says
+ * how far it came.
+ */
 const PROGRESS_RUNS = 500
 
 /** Counts the runs of consecutive seeds, and prints each one that failed as soon as it ends. */

@@ -1,5 +1,5 @@
-// Shrinks a failing plan (the requests and faults of one simulated run), and writes it to packages/measuring/simulator/seeds. Each file there is a
-// regression test from then on.
+// Shrinks a failing plan (the requests and faults of one simulated run), and writes it to
+// packages/measuring/simulator/seeds. Each file there is a regression test from then on.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Plan } from '../plan/plan.ts'
@@ -12,7 +12,10 @@ const FOLDER = fileURLToPath(new URL('../../seeds/', import.meta.url))
 /** The time limit for shrinking one plan. */
 const SHRINKING_MS = 60_000
 
-/** Returns the smallest plan that fails the same check, as text. Its first line is the message of the check. */
+/**
+ * Returns the smallest plan that fails the same check, as text. Its first line is the message of
+ * the check.
+ */
 export function shrunkPlan(plan: Plan): { readonly text: string; readonly check: string } {
   const check = runPlan(plan).violations[0]?.check ?? ''
   const violationMessage = (candidate: Plan): string | undefined =>

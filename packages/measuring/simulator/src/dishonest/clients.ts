@@ -1,9 +1,12 @@
-// Simulated clients of owned keys (docs/build/owned.md). They ask only honest nodes and verify nothing, so the checks (run.ts) judge the nodes alone.
+// Simulated clients of owned keys (docs/build/owned.md). They ask only honest nodes and verify
+// nothing, so the checks (run.ts) judge the nodes alone.
 //
-// These runs reuse the steps of an ordinary plan (../plan/plan.ts), whose fields mean something else here:
+// These runs reuse the steps of an ordinary plan (../plan/plan.ts), whose fields mean something
+// else here:
 //
 //   get                 reads the key. With `knowing`, it reads every replica
-//   put, delete         with `knowing`, writes the key's value. Otherwise it writes one of the client's two named entries
+//   put, delete         with `knowing`, writes the key's value. Otherwise it writes one of the
+//                       client's two named entries
 //   put with `code`     writes new rules, which depend on the first word of the tag
 //   `proof=forged`      the entry is signed with another key
 
@@ -22,7 +25,10 @@ import type { World } from '../world/world.ts'
 
 export const OWNER = 'owner'
 
-/** The owner's rules, by the first word of the tag. A simulated validator is a word, and refuses entries that contain it (../world/users.ts). */
+/**
+ * The owner's rules, by the first word of the tag. A simulated validator is a word, and refuses
+ * entries that contain it (../world/users.ts).
+ */
 const RULES: Readonly<Record<string, Rules>> = {
   fine: { writers: [publicKeyOf('writer')], validator: 'spam' },
   spam: { validator: 'rude', banned: [publicKeyOf('banned')] },

@@ -1,6 +1,8 @@
-// Generates ("draws") the plan of a simulated run with owned keys and dishonest nodes. These runs have their own seeds.
+// Generates ("draws") the plan of a simulated run with owned keys and dishonest nodes. These runs
+// have their own seeds.
 //
-// Up to N - 1 nodes lie, so each key keeps an honest home. No disk is lost, because it might be that home's.
+// Up to N - 1 nodes lie, so each key keeps an honest home. No disk is lost, because it might be
+// that home's.
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import { createPrng, DEFAULT_QUORUM, type NodeId, ownedKey, type Prng } from '@halley/model'

@@ -1,5 +1,6 @@
-// A dishonest node: the real cores, with a filter on what they send about owned keys. It answers reads with false records, and sends such
-// records unasked to the nodes that it has heard from. The plan says which lies it tells:
+// A dishonest node: the real cores, with a filter on what they send about owned keys. It answers
+// reads with false records, and sends such records unasked to the nodes that it has heard from. The
+// plan says which lies it tells:
 //
 //   alter        an entry with another body, or a higher sequence number, under the old signature
 //   replay       any record that it has ever received
@@ -7,7 +8,8 @@
 //   vector       an old record, or none, whose version vector claims to supersede all others
 //   transplant   the record of another key
 //   intrude      an entry that it has signed itself, and that no rules permit
-//   vouch        claims to be a home that has every copy, or that has never seen one, so that others drop theirs
+//   vouch        claims to be a home that has every copy, or that has never seen one, so that
+//                others drop theirs
 
 import { type Effect, Node, type NodeInit } from '@halley/cores'
 import {
@@ -27,7 +29,10 @@ import type { Lie, Plan } from '../plan/plan.ts'
 import type { Build, NodeLike } from '../world/host.ts'
 import { publicKeyOf, signEntry } from '../world/users.ts'
 
-/** How many false records a liar sends unasked. Without a limit, two liars would keep each other busy for ever. */
+/**
+ * How many false records a liar sends unasked. Without a limit, two liars would keep each other
+ * busy for ever.
+ */
 const PLANTS = 60
 
 export function liesOf({ faults }: Plan, node: NodeId): Lie[] {

@@ -1,12 +1,16 @@
-// Runs one simulation with owned keys and dishonest nodes, and checks what docs/build/owned.md promises of the honest ones:
+// Runs one simulation with owned keys and dishonest nodes, and checks what docs/build/owned.md
+// promises of the honest ones:
 //
-//   authentic   whatever they store or answer was signed by its author for that key, and is permitted by the rules beside it
+//   authentic   whatever they store or answer was signed by its author for that key, and is
+//               permitted by the rules beside it
 //   rollback    a copy never loses an entry, unless it gets a later one or new rules
-//   kept        after the faults, they still have every acknowledged entry that one of them ever stored, and a get of every home finds it
+//   kept        after the faults, they still have every acknowledged entry that one of them ever
+//               stored, and a get of every home finds it
 //   watched     after the faults, a watcher has been shown these entries too
 //
-// An owned key is a set of signed entries. Of those in one slot (author and name), the latest supersedes the others. One entry, the owner's rules, gives
-// each author a standing: a member may write, a guest only what the rules' validator accepts, and a stranger nothing.
+// An owned key is a set of signed entries. Of those in one slot (author and name), the latest
+// supersedes the others. One entry, the owner's rules, gives each author a standing: a member may
+// write, a guest only what the rules' validator accepts, and a stranger nothing.
 import {
   type ClientResponse,
   compareEntries,
@@ -162,7 +166,10 @@ function checkRollbacks(sightings: readonly Sighting[]): Violation[] {
   })
 }
 
-/** Whether the entry has to survive. It need not if only liars stored it, or if some rules forbid it or an entry that supersedes it. */
+/**
+ * Whether the entry has to survive. It need not if only liars stored it, or if some rules forbid it
+ * or an entry that supersedes it.
+ */
 function isDue(
   { key, entry, isAcknowledged }: Written,
   written: readonly Written[],

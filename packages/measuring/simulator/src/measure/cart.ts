@@ -1,8 +1,8 @@
-// Repeats Dynamo's measurement of shopping carts (section 6.3 of its paper): how many reads return a single version? Amazon measured
-// 99.94 %.
+// Repeats Dynamo's measurement of shopping carts (section 6.3 of its paper): how many reads return
+// a single version? Amazon measured 99.94 %.
 //
-// Clients read a cart and write it back with the context that they received. Now and then nodes crash and links break, and two clients use
-// the same cart.
+// Clients read a cart and write it back with the context that they received. Now and then nodes
+// crash and links break, and two clients use the same cart.
 
 import { createPrng, type Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
@@ -83,7 +83,10 @@ function cartPlan(seed: string, shared: number): Plan {
   }
 }
 
-/** The requests of client number `at`. In each session it reads a cart and writes it back, ROUNDS times. */
+/**
+ * The requests of client number `at`. In each session it reads a cart and writes it back, ROUNDS
+ * times.
+ */
 function shopper(prng: Prng, at: number, nodes: readonly string[], shared: number): ClientPlan {
   const name = `c${at}`
   const steps: ClientStep[] = []

@@ -1,7 +1,9 @@
-// A simulated measurement of how well readers find objects under churn, while nodes come and go: are the nodes that a reader asks the ones
-// that hold the object? For comparison, in Kad (eMule's DHT) 18 % of the replicas were where lookups searched.
+// A simulated measurement of how well readers find objects under churn, while nodes come and go:
+// are the nodes that a reader asks the ones that hold the object? For comparison, in Kad (eMule's
+// DHT) 18 % of the replicas were where lookups searched.
 //
-// Each node stays for a random time, an hour on average. Then it dies, and a new one joins. The objects are put once, at the beginning.
+// Each node stays for a random time, an hour on average. Then it dies, and a new one joins. The
+// objects are put once, at the beginning.
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import { type ClientResponse, encodeValue, type Key, type Millis, type NodeId } from '@halley/model'
@@ -42,7 +44,8 @@ export function measureChurn(options: typeof CHURN_DEFAULTS): Results {
     counts.readsAnswered++
     if (!response.ok || response.op !== 'get') return void counts.failed++
     if (response.replies.length > 0) counts.found++
-    // Nodes after the first N were asked in place of others, or because the first ones did not know the object.
+    // Nodes after the first N were asked in place of others, or because the first ones did not know
+    // the object.
     const searched = [...(asked.get(`${response.coordinator} ${key}`) ?? [])]
       .slice(0, NODE_DEFAULTS.quorum.n)
       .filter((node) => world.host(node).isUp)

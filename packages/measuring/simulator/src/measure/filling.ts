@@ -1,8 +1,9 @@
-// Simulates how full nodes become before they refuse objects, as PAST's authors did (SOSP 2001, section 5): with one place for each file,
-// 51 % of their inserts failed, and 61 % of the disks were used.
+// Simulates how full nodes become before they refuse objects, as PAST's authors did (SOSP 2001,
+// section 5): with one place for each file, 51 % of their inserts failed, and 61 % of the disks
+// were used.
 //
-// All nodes have the same capacity (room), but some are responsible for more keys than others. Objects are put until they would fill one
-// and a half times the room of all nodes.
+// All nodes have the same capacity (room), but some are responsible for more keys than others.
+// Objects are put until they would fill one and a half times the room of all nodes.
 import { bytesByOwner, encodeValue, type Millis, type NodeId } from '@halley/model'
 import { largeWorld, type Results } from './large-world.ts'
 
@@ -56,7 +57,10 @@ export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFA
       }
     })
   }
-  /** The share of the room that is used, and the bytes beyond the room of full nodes, as a share of all room. */
+  /**
+   * The share of the room that is used, and the bytes beyond the room of full nodes, as a share of
+   * all room.
+   */
   const usage = () => {
     const stored = live.map((node) =>
       [...held.getOrInsertComputed(node, () => new Map()).values()].reduce((a, b) => a + b, 0)

@@ -1,5 +1,6 @@
-// Measures how ordered objects spread over a cluster: how many groups its busiest node leads and holds, and how many messages that node
-// handles while clients write to random objects through all nodes. Then nodes join, to see how many groups move, and that they come to rest.
+// Measures how ordered objects spread over a cluster: how many groups its busiest node leads and
+// holds, and how many messages that node handles while clients write to random objects through all
+// nodes. Then nodes join, to see how many groups move, and that they come to rest.
 
 import { type GroupView, NODE_DEFAULTS, type Placement } from '@halley/cores'
 import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
@@ -10,7 +11,10 @@ export const GROUPS_DEFAULTS = {
   nodes: 50,
   groups: 1_024,
   placement: 'xor',
-  /** The partitions of a ring. Each node computes all of them at each change, which takes long for many nodes in one process. */
+  /**
+   * The partitions of a ring. Each node computes all of them at each change, which takes long for
+   * many nodes in one process.
+   */
   partitions: 256,
   writes: 5_000,
   /** Nodes that join at the end. */
@@ -18,7 +22,10 @@ export const GROUPS_DEFAULTS = {
   seed: 'groups'
 }
 
-/** The groups are at rest when no member and no leader has changed for this long. It covers a renewal of all preference lists. */
+/**
+ * The groups are at rest when no member and no leader has changed for this long. It covers a
+ * renewal of all preference lists.
+ */
 const REST_MS = NODE_DEFAULTS.preferenceAgeMs + 2 * NODE_DEFAULTS.restMs
 const GIVE_UP_MS = 20 * REST_MS
 
@@ -93,7 +100,10 @@ function write(large: LargeWorld, writes: number): number {
   return failed + writes - answered
 }
 
-/** Lets time pass until the groups are at rest. Returns how long they kept changing. @throws Error if they never stop */
+/**
+ * Lets time pass until the groups are at rest. Returns how long they kept changing.
+ * @throws Error if they never stop
+ */
 function rest(large: LargeWorld): Millis {
   const changes = (): string =>
     [countsOf(large, 'leaderships'), countsOf(large, 'memberChanges')].join()

@@ -1,5 +1,5 @@
-// A simulated network with many nodes, for the measurements in this folder. It keeps no trace, which would not fit in memory: events are
-// passed to a listener.
+// A simulated network with many nodes, for the measurements in this folder. It keeps no trace,
+// which would not fit in memory: events are passed to a listener.
 
 import { createPrng, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { TRUE_CLOCK } from '../world/clock.ts'

@@ -1,5 +1,5 @@
-// The list of the simulator's measurements (`npm run sim -- --measure NAME`). Each has settings with defaults, which the command line may
-// change.
+// The list of the simulator's measurements (`npm run sim -- --measure NAME`). Each has settings
+// with defaults, which the command line may change.
 import { CART_DEFAULTS, measureCart } from './cart.ts'
 import { CHURN_DEFAULTS, measureChurn } from './churn.ts'
 import { FILLING_DEFAULTS, measureFilling } from './filling.ts'

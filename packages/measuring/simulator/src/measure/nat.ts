@@ -1,7 +1,9 @@
-// Simulates how many requests succeed while many nodes are behind NAT, and the nodes that relay for them restart one at a time. Clients ask
-// random nodes, so most requests need a relayed or a hole-punched link.
+// Simulates how many requests succeed while many nodes are behind NAT, and the nodes that relay for
+// them restart one at a time. Clients ask random nodes, so most requests need a relayed or a
+// hole-punched link.
 //
-// It also counts the round trips of gets while nothing fails: without NAT, and through relays that no direct link replaces.
+// It also counts the round trips of gets while nothing fails: without NAT, and through relays that
+// no direct link replaces.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -30,7 +32,10 @@ export const NAT_DEFAULTS = {
 const REQUEST_EVERY_MS: Millis = 50
 const DOWN_MS: Millis = 10_000
 const KEYS = 20
-/** The one-way latency of a message: much longer than a node's own work, and short enough for every timeout. */
+/**
+ * The one-way latency of a message: much longer than a node's own work, and short enough for every
+ * timeout.
+ */
 const ONE_WAY_MS: Millis = 20
 
 export function measureNat(options: typeof NAT_DEFAULTS): Results {

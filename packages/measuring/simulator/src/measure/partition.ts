@@ -1,5 +1,6 @@
-// Measures, in a simulation, how long replicas take to converge after a partition. While the network is split, both halves write. Then it
-// heals, and nobody reads: the nodes find the differences through anti-entropy.
+// Measures, in a simulation, how long replicas take to converge after a partition. While the
+// network is split, both halves write. Then it heals, and nobody reads: the nodes find the
+// differences through anti-entropy.
 
 import { type ClientResponse, encodeValue, type Key, type Millis } from '@halley/model'
 import { versionsOf } from '../check/versions.ts'

@@ -1,9 +1,11 @@
-// Measures, in a simulation, what it costs to keep an object on the twenty nodes nearest to its key, over a day without changes. It counts
-// the messages and bytes of all copies, for three strategies:
+// Measures, in a simulation, what it costs to keep an object on the twenty nodes nearest to its
+// key, over a day without changes. It counts the messages and bytes of all copies, for three
+// strategies:
 //
 // - mirror: the object puts itself there in its onTimer.
 // - chooser: the object names the nodes in its selectReplicas.
-// - comet: each of the twenty nodes puts the object to the nineteen others, as in Comet's paper. This is computed, not simulated.
+// - comet: each of the twenty nodes puts the object to the nineteen others, as in Comet's paper.
+//   This is computed, not simulated.
 import { encodeMessage, encodeValue, type Message, REPLICAS } from '@halley/model'
 import { type Program, sourceOf } from '../world/programs.ts'
 import type { TraceEvent } from '../world/trace.ts'

@@ -1,7 +1,8 @@
-// Measures, in a simulation, how soon the clients that watch one object see a write, and how many messages that takes. Each message takes 1
-// to 10 ms, and a handler 1 ms. What the nodes compute takes no time here. `delayRatio` is the metric that the multicast system Scribe
-// reports: the mean time from the beginning of the write until a watcher sees it, in relation to one message from the writer's node to the
-// watcher's, as IP multicast would send it.
+// Measures, in a simulation, how soon the clients that watch one object see a write, and how many
+// messages that takes. Each message takes 1 to 10 ms, and a handler 1 ms. What the nodes compute
+// takes no time here. `delayRatio` is the metric that the multicast system Scribe reports: the mean
+// time from the beginning of the write until a watcher sees it, in relation to one message from the
+// writer's node to the watcher's, as IP multicast would send it.
 import { encodeValue, type Millis, type PutRequest } from '@halley/model'
 import { createSimulation, type Watch } from '../scenario.ts'
 import { sourceOf } from '../world/programs.ts'

@@ -1,7 +1,8 @@
-// Generates ("draws") the plan of a simulated run with odd participants: nodes with unusual flags, clocks or links (oddities.ts). These runs have their own
-// seeds.
+// Generates ("draws") the plan of a simulated run with odd participants: nodes with unusual flags,
+// clocks or links (oddities.ts). These runs have their own seeds.
 //
-// Nothing else goes wrong, so every request through an ordinary node has to succeed. Only the nodes that share one address die, all at once.
+// Nothing else goes wrong, so every request through an ordinary node has to succeed. Only the nodes
+// that share one address die, all at once.
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import { createPrng, type NodeId, orderedKey, type Prng } from '@halley/model'
@@ -22,8 +23,8 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
   const [main, isMixed] = [prng.pick(oddities), prng.chance(0.3)]
   const isOpen = prng.chance(0.8)
   const ordinary = 4 + prng.below(6)
-  // On an open network, nodes with another quorum may be the majority. Other odd nodes may not: nothing protects from a majority with wrong clocks, or from
-  // one within a private cluster.
+  // On an open network, nodes with another quorum may be the majority. Other odd nodes may not:
+  // nothing protects from a majority with wrong clocks, or from one within a private cluster.
   const isCrowd = isOpen && !isMixed && main.endsWith('-copies') && prng.chance(0.5)
   const odd = fair ? 0 : isCrowd ? ordinary + 1 : 1 + prng.below(Math.floor(ordinary / 2))
   const nodes = Array.from({ length: ordinary + odd }, (_, at) => `n${at}`)
@@ -40,7 +41,8 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
     { atMs: 0, do: 'odd', node, how },
     ...(how === 'one-address' ? [{ atMs: diesAtMs, do: 'die', node } as const] : [])
   ])
-  // Plans with deaths have no ordered keys, because a Raft group cannot survive the loss of two of its three members.
+  // Plans with deaths have no ordered keys, because a Raft group cannot survive the loss of two of
+  // its three members.
   const hasOrdered = !faults.some((fault) => fault.do === 'die')
   const keys = Array.from({ length: 18 }, (_, at): KeyPlan => {
     const key = hasOrdered && at % 6 === 5 ? orderedKey(`k${at}`) : `k${at}`
@@ -82,7 +84,9 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
   }
 }
 
-/** Each key has one client, so the order of its writes is known. The first put creates the object. */
+/**
+ * Each key has one client, so the order of its writes is known. The first put creates the object.
+ */
 function drawClient(
   prng: Prng,
   name: string,

@@ -1,4 +1,5 @@
-// Runs one simulation in which some nodes are odd (oddities.ts), and checks what docs/operate/open-network.md promises the clients of the others:
+// Runs one simulation in which some nodes are odd (oddities.ts), and checks what
+// docs/operate/open-network.md promises the clients of the others:
 //
 //   served   every request succeeds, except shortly after a machine has died
 //   copies   when a write is acknowledged, as many disks have it as the W of the client's node
@@ -20,7 +21,8 @@ type Asked = TraceEvent & { type: 'asked' }
 /** @param world a world whose first nodes have just started */
 export function runOdd(plan: Plan, world: World): Violation[] {
   const { agenda, trace } = world
-  // Until the overlay has forgotten a dead node, a get may be unable to tell that an object does not exist.
+  // Until the overlay has forgotten a dead node, a get may be unable to tell that an object does
+  // not exist.
   const recoveryMs = plan.world.presence.forgetAfterMs + plan.world.node.preferenceAgeMs + 10_000
   const deaths = plan.faults.flatMap((fault) =>
     fault.do === 'die' ? FOUNDING_MS + fault.atMs : []
@@ -52,11 +54,17 @@ function judge(
 ): Violation[] {
   const violations: Violation[] = []
   const open = new Map<number, Asked>()
-  /** The tags (../check/tags.ts) that each key may have: that of its last acknowledged put, and those of later puts that failed. */
+  /**
+   * The tags (../check/tags.ts) that each key may have: that of its last acknowledged put, and
+   * those of later puts that failed.
+   */
   const current = new Map<Key, string[]>()
   const holders = new Map<string, Set<NodeId>>()
 
-  /** Notes a put in `current`. Returns the name of the check that the answer fails, and how it fails. */
+  /**
+   * Notes a put in `current`. Returns the name of the check that the answer fails, and how it
+   * fails.
+   */
   const verdictOn = (
     asked: Asked,
     response: ClientResponse,

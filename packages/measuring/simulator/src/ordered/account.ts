@@ -1,5 +1,6 @@
-// The code of the simulated bank's accounts (bank.ts). A transfer sends a message to the other account, and a webhook. Both carry an `item`, a text that is
-// unique to this run of the handler. So the sends of a run that was discarded can be told from those of its retry.
+// The code of the simulated bank's accounts (bank.ts). A transfer sends a message to the other
+// account, and a webhook. Both carry an `item`, a text that is unique to this run of the handler.
+// So the sends of a run that was discarded can be told from those of its retry.
 import { encodeValue, type Send, type Value } from '@halley/model'
 import type { Handlers, Properties } from '../world/programs.ts'
 
@@ -16,7 +17,9 @@ export type Account = {
   readonly sent: readonly Transfer[]
   /** The items of the deposits. */
   readonly received: readonly string[]
-  /** For each run of onAnswer: the kind, the item, and the error code or what the receiver returned. */
+  /**
+   * For each run of onAnswer: the kind, the item, and the error code or what the receiver returned.
+   */
   readonly answers: readonly (readonly [kind: string, item: string, result: Value])[]
 }
 

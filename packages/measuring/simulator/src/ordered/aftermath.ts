@@ -1,11 +1,13 @@
-// Checks that the Raft groups recover after all faults have healed. Each stage gets some time, and ends as soon as it holds:
+// Checks that the Raft groups recover after all faults have healed. Each stage gets some time, and
+// ends as soon as it holds:
 //
 //   all groups serve ──► each key takes a write and a read ──► members, leaders and disks are as the placement says
 //      ▲      │ a majority's disks were destroyed
 //      └── the operator recovers
 //
-// `harms` lists a node once for each time that it has lost data. A group's margin is the number of failures that it survives (margins.ts). A lost group is
-// recovered only if more nodes were harmed than its best margin. Otherwise its loss is a violation. A damaged value reads as no bytes.
+// `harms` lists a node once for each time that it has lost data. A group's margin is the number of
+// failures that it survives (margins.ts). A lost group is recovered only if more nodes were harmed
+// than its best margin. Otherwise its loss is a violation. A damaged value reads as no bytes.
 
 import { assign, type GroupView, groupName, Ring, ringStatusOf } from '@halley/cores'
 import { createPrng, isOrdered, type Millis, type NodeId, type Prng, REPLICAS } from '@halley/model'
@@ -20,7 +22,10 @@ import { areMostClocksRight } from './history.ts'
 import { bestMargin, type MemberChange, mayLeaveInSilence } from './margins.ts'
 import { isTick, TICKS } from './programs.ts'
 
-/** The time limits: for all groups to serve, for one request, and for the last stage, which includes a ring's removal of dead nodes. */
+/**
+ * The time limits: for all groups to serve, for one request, and for the last stage, which includes
+ * a ring's removal of dead nodes.
+ */
 const SERVING_MS = 15_000
 const REQUEST_MS = 5_000
 const TIDY_MS = 70_000
@@ -76,7 +81,10 @@ export class Aftermath {
     return this.#faults.recoveries.length === 0 && !(isDamaged && this.#mayLoseValues)
   }
 
-  /** Polls `findProblem` until it returns undefined, or returns its message after `ms`. A forced recovery restarts the time. */
+  /**
+   * Polls `findProblem` until it returns undefined, or returns its message after `ms`. A forced
+   * recovery restarts the time.
+   */
   #within(ms: Millis, findProblem: () => string | undefined): string | undefined {
     const { agenda } = this.#world
     const since = agenda.now
@@ -88,7 +96,10 @@ export class Aftermath {
     }
   }
 
-  /** Describes a group that does not serve. It also plays the operator, and forces a recovery if the faults explain the loss. */
+  /**
+   * Describes a group that does not serve. It also plays the operator, and forces a recovery if the
+   * faults explain the loss.
+   */
   #unserved(): string | undefined {
     const groups = this.#survey()
     const harmed = new Set(this.#faults.harms)
@@ -98,7 +109,8 @@ export class Aftermath {
       else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
       return 'the groups were never created'
     }
-    // The log on a restored disk may name members that have left since. And a node that left while it was unreachable was not replaced.
+    // The log on a restored disk may name members that have left since. And a node that left while
+    // it was unreachable was not replaced.
     const isRestored = [...this.#world.hosts.values()].some(({ disk }) => disk.isReplaced)
     for (const { id, left } of this.#world.hosts.values())
       if (harmed.size > 0 && left && (isRestored || mayLeaveInSilence(this.#plan, id)))
@@ -115,7 +127,10 @@ export class Aftermath {
     return group && showGroup(group)
   }
 
-  /** Whether the groups may never be created: half of the nodes have lost their disks, or a node's pledge (`P`) is damaged or names a lost candidate. */
+  /**
+   * Whether the groups may never be created: half of the nodes have lost their disks, or a node's
+   * pledge (`P`) is damaged or names a lost candidate.
+   */
   #mayStayUnfounded(harmed: ReadonlySet<NodeId>): boolean {
     const hosts = [...this.#world.hosts.values()]
     const isLost = ({ id, left }: Host): boolean => left || harmed.has(id)
@@ -129,7 +144,10 @@ export class Aftermath {
     return 2 * hosts.filter(isLost).length >= hosts.length || this.#live.some(isStuck)
   }
 
-  /** Describes stale data or a misplaced group. A group may only have seemed to serve, before its leader noticed that its majority was gone. */
+  /**
+   * Describes stale data or a misplaced group. A group may only have seemed to serve, before its
+   * leader noticed that its majority was gone.
+   */
   #untidy(): string | undefined {
     const untidy = this.#leftovers() ?? this.#misplaced()
     return untidy && this.#faults.harms.length > 0 ? (this.#unserved() ?? untidy) : untidy
@@ -225,7 +243,10 @@ export class Aftermath {
     return group && `${showGroup(group)}, but its homes are ${this.#homesOf(group.group).join(' ')}`
   }
 
-  /** Describes data that should have been removed from a disk. The keys are those of packages/ordered/order/src/disk/layout.ts. */
+  /**
+   * Describes data that should have been removed from a disk. The keys are those of
+   * packages/ordered/order/src/disk/layout.ts.
+   */
   #leftovers(): string | undefined {
     const { orderedGroups, receiptMs } = this.#plan.world.node
     const leaving = [...this.#world.hosts.values()].find(
@@ -251,13 +272,19 @@ export class Aftermath {
     return undefined
   }
 
-  /** The groups as a random node sees them. If it does not answer, a made-up group that does not serve makes the stage try again. */
+  /**
+   * The groups as a random node sees them. If it does not answer, a made-up group that does not
+   * serve makes the stage try again.
+   */
   #survey(): readonly GroupView[] {
     const groups = this.#world.survey(this.#anyNode(), REQUEST_MS)
     return groups ?? [{ group: -1, state: 'electing', members: [], revision: 0, era: 0 }]
   }
 
-  /** Has a new client make these requests, one at a time. Its name begins with `z`, by which run.ts finds its calls. */
+  /**
+   * Has a new client make these requests, one at a time. Its name begins with `z`, by which run.ts
+   * finds its calls.
+   */
   #ask(steps: readonly Step[]): Call[] {
     const planned = steps.map((step) => ({
       ...step,

@@ -1,16 +1,20 @@
-// Targeted faults ("aims") for simulated runs with ordered objects. They wait for a Raft leader to be at its most vulnerable: just elected,
-// changing the members, or sending a snapshot; or for a member to have just voted. Faults at random times would hit these few milliseconds
-// too rarely.
+// Targeted faults ("aims") for simulated runs with ordered objects. They wait for a Raft leader to
+// be at its most vulnerable: just elected, changing the members, or sending a snapshot; or for a
+// member to have just voted. Faults at random times would hit these few milliseconds too rarely.
 //
-// An aim's `blow` hits the node that has sent the message. `stall` pauses it, `isolate` cuts it off, `mute` drops only what it sends, and `split` cuts it off
-// together with the newest voters. `wipe` and `restore` restart a follower, on an empty disk or on a backup.
+// An aim's `blow` hits the node that has sent the message. `stall` pauses it, `isolate` cuts it
+// off, `mute` drops only what it sends, and `split` cuts it off together with the newest voters.
+// `wipe` and `restore` restart a follower, on an empty disk or on a backup.
 import { createPrng, type NodeId } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'
 import type { World } from '../world/world.ts'
 import type { Moment } from './eavesdropper.ts'
 
-/** How long one follower is cut off before another one loses its disk. Meanwhile entries are committed without it. */
+/**
+ * How long one follower is cut off before another one loses its disk. Meanwhile entries are
+ * committed without it.
+ */
 const LAGGING_MS = 1_200
 
 /** Longer than any election timeout. */
@@ -19,7 +23,9 @@ const TIMEOUT_MS = 2_300
 /** Has clients read every key at the node, after some time. */
 type Read = (node: NodeId, afterMs: number) => void
 
-/** Returns the function that is told of each moment, and strikes if an aim of the plan waits for it. */
+/**
+ * Returns the function that is told of each moment, and strikes if an aim of the plan waits for it.
+ */
 export function takeAim(
   plan: Plan,
   world: World,
@@ -48,7 +54,8 @@ export function takeAim(
       case 'crash':
         return faults.strike({ ...time, do: blow, node: leader })
       case 'stall':
-        // A paused leader that is also cut off finds reads waiting when it resumes, and has not heard of its successor.
+        // A paused leader that is also cut off finds reads waiting when it resumes, and has not
+        // heard of its successor.
         read(leader, forMs - 1)
         if (prng.chance(0.7)) faults.strike({ ...time, do: 'partition', from: [leader] })
         return faults.strike({ ...time, do: blow, node: leader })
@@ -70,8 +77,9 @@ export function takeAim(
   }
 
   /**
-   * Makes two candidates ask for the same vote. The leader restarts as a follower, and is paused while two halves of the others, which
-   * cannot hear each other, time out. It then grants both pre-votes at once.
+   * Makes two candidates ask for the same vote. The leader restarts as a follower, and is paused
+   * while two halves of the others, which cannot hear each other, time out. It then grants both
+   * pre-votes at once.
    */
   function tie(leader: NodeId, followers: readonly NodeId[], forMs: number): void {
     const [from, to] = [

@@ -1,12 +1,16 @@
-// Checks messages and webhooks in simulated runs with ordered objects. Accounts (account.ts) transfer money to each other while the faults strike, and
-// report each transfer by a webhook to an unreliable receiver. When the faults have healed and the outboxes are empty:
+// Checks messages and webhooks in simulated runs with ordered objects. Accounts (account.ts)
+// transfer money to each other while the faults strike, and report each transfer by a webhook to an
+// unreliable receiver. When the faults have healed and the outboxes are empty:
 //
-// - each account has received exactly what the others have sent it, in their order, and the sum of all balances is unchanged;
-// - the receiver has seen the webhook of each committed transfer, always under one id, and none of a discarded run;
+// - each account has received exactly what the others have sent it, in their order, and the sum of
+//   all balances is unchanged;
+// - the receiver has seen the webhook of each committed transfer, always under one id, and none of
+//   a discarded run;
 // - each send has had one answer, which is its own.
 //
-// Nothing is checked if the faults may have destroyed committed data (`hasLostNothing`). A transfer's `item` is its unique name. Of the base class, `isOpen`
-// holds until the faults end, and `ways` collects the mechanisms that the run has used, for the report on coverage.
+// Nothing is checked if the faults may have destroyed committed data (`hasLostNothing`). A
+// transfer's `item` is its unique name. Of the base class, `isOpen` holds until the faults end, and
+// `ways` collects the mechanisms that the run has used, for the report on coverage.
 
 import { decodeValue, encodeValue, orderedKey, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Violation } from '../check/story.ts'
@@ -24,7 +28,10 @@ const ABSENT: readonly unknown[] = ['NOT_FOUND', 'CLASS_UNKNOWN']
 
 const REQUESTS = 50
 
-/** After the faults, the outboxes have this long to drain. That covers the backoff of a webhook which has failed all the time. */
+/**
+ * After the faults, the outboxes have this long to drain. That covers the backoff of a webhook
+ * which has failed all the time.
+ */
 const DRAIN_MS = 120_000
 
 export class Bank extends Workload {
@@ -56,7 +63,10 @@ export class Bank extends Workload {
     }
   }
 
-  /** Sends `left` more requests with transfers, at random intervals. One that finds no account only leads to its creation. */
+  /**
+   * Sends `left` more requests with transfers, at random intervals. One that finds no account only
+   * leads to its creation.
+   */
   #transfer(left: number): void {
     const prng = this.prng
     if (left === 0 || !this.isOpen) return

@@ -1,9 +1,12 @@
-// The simulated clients of ordered (linearizable) objects, and the history that they record for history.ts: when each call began and ended,
-// and what its client learned. A client retries with the same id through the next node, as packages/interfaces/client does.
+// The simulated clients of ordered (linearizable) objects, and the history that they record for
+// history.ts: when each call began and ended, and what its client learned. A client retries with
+// the same id through the next node, as packages/interfaces/client does.
 //
-// A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes, and each object holds a list of tags, its `items`. A step
-// that is `knowing` sends the context that the client last saw, and one that is `matching` makes that context a condition. A put to a list is an
-// update. If that finds no list, the client creates one, in a call of its own that is `absent`.
+// A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes,
+// and each object holds a list of tags, its `items`. A step that is `knowing` sends the context
+// that the client last saw, and one that is `matching` makes that context a condition. A put to a
+// list is an update. If that finds no list, the client creates one, in a call of its own that is
+// `absent`.
 
 import { groupOf } from '@halley/cores'
 import {
@@ -34,7 +37,10 @@ import type { Report, World } from '../world/world.ts'
 export interface Call {
   readonly id: string
   readonly step: ClientStep
-  /** For a conditional write: the unique text (tag) of the version that it expects. Empty if it expects no object. */
+  /**
+   * For a conditional write: the unique text (tag) of the version that it expects. Empty if it
+   * expects no object.
+   */
   readonly expected?: string | undefined
   readonly start: Millis
   /** Infinite while the client does not know the outcome. */
@@ -68,7 +74,10 @@ export class OrderedClient extends PlannedClient {
   /** What the client last saw of each plain value. */
   readonly #known = new Map<Key, { readonly context: VersionVector; readonly tag: string }>()
   readonly #session: Numbering
-  /** The numbers of the calls that it has not yet declared finished in its session. It does that every `markEvery` calls. */
+  /**
+   * The numbers of the calls that it has not yet declared finished in its session. It does that
+   * every `markEvery` calls.
+   */
   readonly #numbers: number[] = []
 
   constructor(own: ClientPlan, plan: Plan, world: World, history: Call[]) {
@@ -102,7 +111,10 @@ export class OrderedClient extends PlannedClient {
     this.#attempt(call, sent, step.node, 0)
   }
 
-  /** The id for retries. A client with `markEvery` numbers its ordered calls in a session, and gives no id to one without retries or a signature. */
+  /**
+   * The id for retries. A client with `markEvery` numbers its ordered calls in a session, and gives
+   * no id to one without retries or a signature.
+   */
   #idFor({ id, step }: Call): string | undefined {
     const { markEvery } = this.own
     if (markEvery === undefined || !isOrdered(step.key)) return id
@@ -119,7 +131,8 @@ export class OrderedClient extends PlannedClient {
     const { request, signed, sentId } = sent
     const { id, step, start } = call
     const { retries = 0, lostMs, ttlMs, waitMs } = step
-    // The connection of the first attempt may break, so that its answer is recorded but does not reach the client.
+    // The connection of the first attempt may break, so that its answer is recorded but does not
+    // reach the client.
     const isLost = attempt === 0 && lostMs !== undefined
     let isOver = false
     const endAttempt = (response?: ClientResponse, wasSent = true): void => {
@@ -195,7 +208,10 @@ export class OrderedClient extends PlannedClient {
     }
   }
 
-  /** Lists a page of the objects in the key's group. The page goes into the history as a read of each key that it covers. */
+  /**
+   * Lists a page of the objects in the key's group. The page goes into the history as a read of
+   * each key that it covers.
+   */
   #list(step: ClientStep, id: string, limit: number): void {
     const world = this.world
     if (!world.hosts.has(step.node)) return this.begin()

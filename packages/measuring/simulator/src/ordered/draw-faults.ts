@@ -1,6 +1,7 @@
-// Generates ("draws") the random faults of a simulated run with ordered objects. Nothing limits how many strike at once, so in some runs a
-// Raft group permanently loses its majority.
-// An "aim" is a fault that waits for a moment in Raft (`on`), such as an election, and then strikes with its `blow` (aims.ts).
+// Generates ("draws") the random faults of a simulated run with ordered objects. Nothing limits how
+// many strike at once, so in some runs a Raft group permanently loses its majority.
+// An "aim" is a fault that waits for a moment in Raft (`on`), such as an election, and then strikes
+// with its `blow` (aims.ts).
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Aim, FaultStep } from '../plan/plan.ts'
 
@@ -37,7 +38,10 @@ export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
   return [...joins, ...faults, ...elections].sort((a, b) => a.atMs - b.atMs)
 }
 
-/** Targeted faults (aims.ts) around elections: two candidates in one term, and a crash just after a vote. */
+/**
+ * Targeted faults (aims.ts) around elections: two candidates in one term, and a crash just after a
+ * vote.
+ */
 function drawElectionAims(prng: Prng, spanMs: Millis): Aim[] {
   const aim = { do: 'aim', atMs: prng.below(spanMs), afterMs: 0, forMs: 3_000, times: 1 } as const
   const aims: Aim[] = [
@@ -62,9 +66,10 @@ export function drawSingleFault(prng: Prng, nodes: readonly NodeId[]): FaultStep
 }
 
 /**
- * A node restarts on an earlier snapshot of its disk without noticing, and so stays a member of its groups. A second node has missed the same writes. The
- * others may restart too, so that no leader remembers who had what. All nodes can reach each other by then, because otherwise no protocol could tell this
- * from a crash.
+ * A node restarts on an earlier snapshot of its disk without noticing, and so stays a member of its
+ * groups. A second node has missed the same writes. The others may restart too, so that no leader
+ * remembers who had what. All nodes can reach each other by then, because otherwise no protocol
+ * could tell this from a crash.
  */
 export function drawRollback(prng: Prng, nodes: readonly NodeId[]): FaultStep[] {
   const node = prng.pick(nodes)

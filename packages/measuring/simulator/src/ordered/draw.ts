@@ -1,6 +1,8 @@
-// Generates ("draws") the plan of a simulated run with ordered objects from a seed: nodes, keys, clients and faults. These runs have their
-// own seeds. They are short, with few Raft groups, and with limits so small that snapshots and membership changes happen within seconds.
-// ../plan/plan.ts explains the fields of a plan, such as `founders`, `knowing` and `markEvery`. In a `fair` run nothing goes wrong.
+// Generates ("draws") the plan of a simulated run with ordered objects from a seed: nodes, keys,
+// clients and faults. These runs have their own seeds. They are short, with few Raft groups, and
+// with limits so small that snapshots and membership changes happen within seconds. ../plan/plan.ts
+// explains the fields of a plan, such as `founders`, `knowing` and `markEvery`. In a `fair` run
+// nothing goes wrong.
 
 import type { NodeOptions } from '@halley/cores'
 import {
@@ -69,7 +71,10 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
 
 const OPEN_SHARE = 0.2
 
-/** No node trusts another, so witnesses decide who speaks for a group. All may query, which indexes need. */
+/**
+ * No node trusts another, so witnesses decide who speaks for a group. All may query, which indexes
+ * need.
+ */
 function withOpenNetwork({ world, ...plan }: Plan): Plan {
   const node = {
     ...world.node,
@@ -86,7 +91,10 @@ function extrasOf(seed: string) {
   return {
     /** An instance of a class, whose calls come in batches. */
     hasCrowd: /[234]$/.test(seed),
-    /** The only fault is an operator's step at a bad moment: a rollback of a disk, or a node that leaves. */
+    /**
+     * The only fault is an operator's step at a bad moment: a rollback of a disk, or a node that
+     * leaves.
+     */
     hasOperator: seed.endsWith('7'),
     /** Messages and webhooks (bank.ts). */
     hasBank: /[05]$/.test(seed),
@@ -97,7 +105,10 @@ function extrasOf(seed: string) {
   }
 }
 
-/** Adds a "crowd": clients that call one instance. All pause equally long, so those that are answered together call together again, in a batch. */
+/**
+ * Adds a "crowd": clients that call one instance. All pause equally long, so those that are
+ * answered together call together again, in a batch.
+ */
 function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
   const key = 'class/instance'
   const pauses = Array.from({ length: 4 + prng.below(4) }, () =>
@@ -160,8 +171,8 @@ function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): 
     orderedGroups: prng.pick([1, 1, 1, 2, 2, 3]),
     replaceAfterMs,
     ringReplaceAfterMs: replaceAfterMs,
-    // Longer than any message can be delayed. A request that arrives after its receipt (the record that it ran) has expired would run
-    // again.
+    // Longer than any message can be delayed. A request that arrives after its receipt (the record
+    // that it ran) has expired would run again.
     receiptMs: prng.chance(0.1) ? 20_000 : SIMULATED_DEFAULTS.receiptMs,
     logEntries: prng.pick([0, 3, 20, 1_000]),
     pieceBytes: prng.pick([1, 300, 2_000, SIMULATED_DEFAULTS.pieceBytes]),

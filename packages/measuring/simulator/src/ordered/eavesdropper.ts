@@ -1,6 +1,6 @@
-// Reads the Raft messages that simulated nodes send each other, and checks Raft's safety properties from these alone (Ongaro's
-// dissertation, figure 3.2). A violation shows here long before a client could see it. It also tells aims.ts what the leaders are doing, so
-// that faults can be timed.
+// Reads the Raft messages that simulated nodes send each other, and checks Raft's safety properties
+// from these alone (Ongaro's dissertation, figure 3.2). A violation shows here long before a client
+// could see it. It also tells aims.ts what the leaders are doing, so that faults can be timed.
 
 import type { Millis, NodeId } from '@halley/model'
 import { decodePacket, type GroupMessage, nodeOf } from '@halley/order'
@@ -35,7 +35,9 @@ interface LeaderTerm {
 /** What is known about one group in one epoch. A forced recovery begins a new epoch. */
 interface GroupHistory {
   readonly terms: Map<number, LeaderTerm>
-  /** For each index: the term of the entry, and the term in which it was first declared committed. */
+  /**
+   * For each index: the term of the entry, and the term in which it was first declared committed.
+   */
   readonly committed: Map<number, { readonly term: number; readonly inTerm: number }>
   /** The candidate of each voter in each term. */
   readonly votes: Map<string, string>
@@ -47,14 +49,19 @@ export class Eavesdropper {
   readonly violations: Violation[] = []
   /** The mechanisms that this run has used, for the report on coverage (ways.ts). */
   readonly ways = new Set<OrderedWay>()
-  /** The changes of members that leaders have sent, once for each message. margins.ts checks them. */
+  /**
+   * The changes of members that leaders have sent, once for each message. margins.ts checks them.
+   */
   readonly changes: MemberChange[] = []
   readonly #histories = new Map<string, GroupHistory>()
   readonly #notice: (moment: Moment) => void
   readonly #rolledBack: readonly NodeId[]
   #at: Millis = 0
 
-  /** @param rolledBack nodes that restart on an earlier snapshot of their disk. They may ask for a pre-vote in a past term, but never vote twice. */
+  /**
+   * @param rolledBack nodes that restart on an earlier snapshot of their disk. They may ask for a
+   *   pre-vote in a past term, but never vote twice.
+   */
   constructor(notice: (moment: Moment) => void, rolledBack: readonly NodeId[] = []) {
     this.#rolledBack = rolledBack
     this.#notice = notice
@@ -128,8 +135,8 @@ export class Eavesdropper {
     const [earlier, candidate] = [votes.get(`${from} ${term}`), type === 'vote' ? from : to]
     const where = `in term ${term} of group ${group}`
     if (ballot === 'pre') {
-      // A pre-vote for a term in which the member has already voted shows a lost vote. Only messages to the same node keep their order, so only those
-      // count.
+      // A pre-vote for a term in which the member has already voted shows a lost vote. Only
+      // messages to the same node keep their order, so only those count.
       if (type === 'vote' && earlier === to && !this.#rolledBack.includes(nodeOf(from)))
         this.#violated('durable vote', `${nodeOf(from)} has forgotten its vote ${where}`)
       return
@@ -140,7 +147,10 @@ export class Eavesdropper {
     if (type === 'voted') this.#notice({ is: 'vote', sender: nodeOf(from), voters, newcomers })
   }
 
-  /** Checks an append, and notes its entries and what it commits. Returns which kind of moment it is. */
+  /**
+   * Checks an append, and notes its entries and what it commits. Returns which kind of moment it
+   * is.
+   */
   #append(
     history: GroupHistory,
     leaderTerm: LeaderTerm,
@@ -148,8 +158,9 @@ export class Eavesdropper {
   ): Moment['is'] {
     let is: Moment['is'] = 'heartbeat'
     leaderTerm.firstCommit ??= commit
-    // Section 3.6.2: a leader must not commit an entry of an earlier term by counting its copies. A later leader could overwrite that entry, but only after
-    // a sequence of faults that is rarely drawn, so the rule itself is checked.
+    // Section 3.6.2: a leader must not commit an entry of an earlier term by counting its copies. A
+    // later leader could overwrite that entry, but only after a sequence of faults that is rarely
+    // drawn, so the rule itself is checked.
     const isOfEarlierTerm = previous.term > 0 && previous.term < term
     if (commit > leaderTerm.firstCommit && commit === previous.index && isOfEarlierTerm)
       this.#violated(
@@ -179,7 +190,10 @@ export class Eavesdropper {
     return is
   }
 
-  /** Checks leader completeness: a leader has all entries that were committed in earlier terms. Any other entry is noted as `open`. */
+  /**
+   * Checks leader completeness: a leader has all entries that were committed in earlier terms. Any
+   * other entry is noted as `open`.
+   */
   #checkCompleteness(
     { committed }: GroupHistory,
     leaderTerm: LeaderTerm,

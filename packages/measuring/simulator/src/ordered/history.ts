@@ -1,10 +1,12 @@
-// Checks that the history which the simulated clients of ordered objects have recorded is linearizable, object by object. Each call is
-// turned into an operation on a sequential model, and linearizable.ts searches for a valid order. Further checks cover revisions, retries
-// and failures.
+// Checks that the history which the simulated clients of ordered objects have recorded is
+// linearizable, object by object. Each call is turned into an operation on a sequential model, and
+// linearizable.ts searches for a valid order. Further checks cover revisions, retries and failures.
 //
-// A call's `step` is what its plan asks for (../plan/plan.ts). Its `tag` is the unique text that it writes, and becomes an item of the model's state.
-// `expected` is the tag that a conditional write expects to find, or '' for no object. The model leaves out the calls that can have no effect: those with
-// a `flaw`, which are planned to fail, and those whose attempts were all refused with the promise that nothing was done (`isVoid`).
+// A call's `step` is what its plan asks for (../plan/plan.ts). Its `tag` is the unique text that it
+// writes, and becomes an item of the model's state. `expected` is the tag that a conditional write
+// expects to find, or '' for no object. The model leaves out the calls that can have no effect:
+// those with a `flaw`, which are planned to fail, and those whose attempts were all refused with
+// the promise that nothing was done (`isVoid`).
 import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import { type KeyPlan, leaversOf, type Plan } from '../plan/plan.ts'
@@ -13,7 +15,10 @@ import { type Call, isDecision, itemsOf } from './clients.ts'
 import { findAnomaly, IMPOSSIBLE, type Operation, type State } from './linearizable.ts'
 import { isTick } from './programs.ts'
 
-/** @param recoveredAt when an operator first forced a recovery of the key's group. That may lose writes, so only earlier calls count. */
+/**
+ * @param recoveredAt when an operator first forced a recovery of the key's group. That may lose
+ *   writes, so only earlier calls count.
+ */
 export function checkHistory(
   plan: Plan,
   history: readonly Call[],
@@ -47,7 +52,10 @@ function isDecided({ end }: Call): boolean {
 
 // ── the model ──
 
-/** Turns calls into operations of the model. An object with code is a list to which calls append (programs.ts); any other holds one value. */
+/**
+ * Turns calls into operations of the model. An object with code is a list to which calls append
+ * (programs.ts); any other holds one value.
+ */
 function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Millis): Operation[] {
   const decided = calls.filter(isDecided)
   /** For each item that a client has seen, the items before it. */
@@ -70,7 +78,8 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
       return isDecided(call) ? [{ ...common, apply: read }] : []
     if (program === undefined || step.op === 'delete')
       return [{ ...common, apply: (state) => write(call, state, common.isOptional, slackMs) }]
-    // A put that is `absent` needs a free key, and the call of an instance takes either. All others need a list.
+    // A put that is `absent` needs a free key, and the call of an instance takes either. All others
+    // need a list.
     const isPossible = (state: State | undefined): boolean =>
       (program === CLASS && step.op === 'put') || (state === undefined) === (step.absent === true)
     if (isDecided(call) && !response?.ok)
@@ -93,7 +102,10 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
   })
 }
 
-/** Applies a plain put or a delete to the model. IMPOSSIBLE if the call would have had another result in this state. */
+/**
+ * Applies a plain put or a delete to the model. IMPOSSIBLE if the call would have had another
+ * result in this state.
+ */
 function write(
   call: Call,
   state: State | undefined,
@@ -101,7 +113,8 @@ function write(
   slackMs: Millis
 ): ReturnType<Operation['apply']> {
   const { step, expected, start, end, response } = call
-  // If there is no object, `If-Match` always fails. A context fails too, unless it expects no object, or the call is a delete.
+  // If there is no object, `If-Match` always fails. A context fails too, unless it expects no
+  // object, or the call is a delete.
   const fitsAbsent = !step.matching && (expected === '' || step.op === 'delete')
   const isExpected =
     expected === undefined || (state === undefined ? fitsAbsent : state.items[0] === expected)
@@ -182,8 +195,8 @@ function checkRevisions(calls: readonly Call[]): string | undefined {
 }
 
 /**
- * Lists with the same beginning agree on what follows, timer events included, and no timer event occurs twice. So no client saw the result
- * of a handler run that was discarded.
+ * Lists with the same beginning agree on what follows, timer events included, and no timer event
+ * occurs twice. So no client saw the result of a handler run that was discarded.
  */
 function checkLists(calls: readonly Call[]): string | undefined {
   const longest = new Map<string | undefined, readonly string[]>()
@@ -198,7 +211,10 @@ function checkLists(calls: readonly Call[]): string | undefined {
   return undefined
 }
 
-/** The decisions that nodes gave to the attempts at a write. A get that finds nothing to change is a read. */
+/**
+ * The decisions that nodes gave to the attempts at a write. A get that finds nothing to change is a
+ * read.
+ */
 export function decisionsOf({ step, answers }: Call): ClientResponse[] {
   const isWrite = step.op !== 'get' || (step.tag !== undefined && step.waitMs === undefined)
   return answers.flatMap(({ attempt, response }) => {

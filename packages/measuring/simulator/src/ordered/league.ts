@@ -1,7 +1,9 @@
-// Checks indexes in simulated runs with ordered objects. The "league" is a class whose instances are players. Calls change and delete them while the faults
-// strike, and queries read their index. A second index is deployed meanwhile, and each node learns of it at a different time.
+// Checks indexes in simulated runs with ordered objects. The "league" is a class whose instances
+// are players. Calls change and delete them while the faults strike, and queries read their index.
+// A second index is deployed meanwhile, and each node learns of it at a different time.
 //
-// - A page of a query has each change that was answered before the query began, and none that is never committed.
+// - A page of a query has each change that was answered before the query began, and none that is
+//   never committed.
 // - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
 
 import {
@@ -68,7 +70,10 @@ export class League extends Workload {
     }
   }
 
-  /** Plays `left` more rounds. Simultaneous calls form a batch, and a query follows right after their answers. */
+  /**
+   * Plays `left` more rounds. Simultaneous calls form a batch, and a query follows right after
+   * their answers.
+   */
   #play(left: number): void {
     const prng = this.prng
     if (left === 0 || !this.isOpen) return

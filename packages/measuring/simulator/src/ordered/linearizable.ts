@@ -1,11 +1,15 @@
-// A linearizability checker. It searches for an order of one object's operations that respects real time, and in which each has the result
-// that its client saw (Wing and Gong's algorithm, with Lowe's cache). It knows nothing of logs or revisions.
+// A linearizability checker. It searches for an order of one object's operations that respects real
+// time, and in which each has the result that its client saw (Wing and Gong's algorithm, with
+// Lowe's cache). It knows nothing of logs or revisions.
 import type { Millis } from '@halley/model'
 
 /** The state of an object. `undefined` means that it does not exist. */
 export interface State {
   readonly items: readonly string[]
-  /** If it has a lifetime: it certainly exists until the first time, and is certainly gone after the second. */
+  /**
+   * If it has a lifetime: it certainly exists until the first time, and is certainly gone after the
+   * second.
+   */
   readonly expires?: readonly [earliest: Millis, latest: Millis] | undefined
 }
 
@@ -25,7 +29,10 @@ export interface Operation {
 /** Optional operations that are tried in a row: enough to delete an object and create another. */
 const OPTIONAL_IN_A_ROW = 2
 
-/** Returns undefined if there is such an order. Otherwise it says where the longest attempt got stuck. */
+/**
+ * Returns undefined if there is such an order. Otherwise it says where the longest attempt got
+ * stuck.
+ */
 export function findAnomaly(operations: readonly Operation[]): string | undefined {
   const required = operations.filter(({ isOptional }) => !isOptional).sort((a, b) => a.end - b.end)
   const optional = operations.filter(({ isOptional }) => isOptional)
@@ -33,8 +40,9 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
   const tried = new Set<string>()
   let stuck = { left: required, state: undefined as State | undefined }
 
-  // Yields the states after `next`, each with the operations done so far as bits. An optional operation can take effect at any later time, so it is tried
-  // only where `next` is impossible without it.
+  // Yields the states after `next`, each with the operations done so far as bits. An optional
+  // operation can take effect at any later time, so it is tried only where `next` is impossible
+  // without it.
   function* outcomes(
     next: Operation,
     state: State | undefined,

@@ -1,5 +1,6 @@
-// Checks that no change of members lowers a Raft group's margin: the number of failures that it survives. A group may shrink only by members that have lost
-// their data, or that were removed from the ring while they did not answer.
+// Checks that no change of members lowers a Raft group's margin: the number of failures that it
+// survives. A group may shrink only by members that have lost their data, or that were removed from
+// the ring while they did not answer.
 import type { Millis, NodeId } from '@halley/model'
 import { failuresSurvived } from '@halley/order'
 import type { Violation } from '../check/story.ts'
@@ -41,7 +42,10 @@ export function bestMargin(changes: readonly MemberChange[], group: number, epoc
   return failuresSurvived(Math.max(1, ...own.map(({ before }) => before.length)))
 }
 
-/** Whether the node leaves the ring, or is removed, in a plan whose faults may make it unreachable meanwhile. */
+/**
+ * Whether the node leaves the ring, or is removed, in a plan whose faults may make it unreachable
+ * meanwhile.
+ */
 export function mayLeaveInSilence({ faults, world }: Plan, node: NodeId): boolean {
   const leaves = (step: FaultStep): boolean => ['leave', 'remove'].includes(step.do)
   const hits = (step: FaultStep): boolean => 'node' in step && step.node === node

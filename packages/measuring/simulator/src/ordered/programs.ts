@@ -1,5 +1,6 @@
-// The test objects for simulated runs with ordered objects. Each holds a list. A change appends a unique text and answers with the whole
-// list, so every answer reveals the order of all earlier changes.
+// The test objects for simulated runs with ordered objects. Each holds a list. A change appends a
+// unique text and answers with the whole list, so every answer reveals the order of all earlier
+// changes.
 
 import type { RowTransaction } from '@halley/class-model'
 import { encodeValue, type Row, type Value } from '@halley/model'
@@ -12,7 +13,10 @@ const TICK = '@'
 /** Timer events of a `ticking-list`. */
 export const TICKS = 5
 
-/** The handlers of a list, which anybody may delete. A get with a capability waits for a later reply, which the next put sends. */
+/**
+ * The handlers of a list, which anybody may delete. A get with a capability waits for a later
+ * reply, which the next put sends.
+ */
 const LIST: Handlers = {
   onPut: ({ state }) => ({ reply: state }),
   onUpdate: ({ state, incoming }) => {
@@ -38,8 +42,9 @@ const LIST: Handlers = {
 }
 
 /**
- * A call is `[item]`, or `[item, flaw]`. A flawed call appends its item, too, and then throws, or sets a timer that the node refuses.
- * `[item, 'ranked']` also sets the field of an index (league.ts).
+ * A call is `[item]`, or `[item, flaw]`. A flawed call appends its item, too, and then throws, or
+ * sets a timer that the node refuses. `[item, 'ranked']` also sets the field of an index
+ * (league.ts).
  */
 const addItem: Handlers[string] = ({ state, payload }) => {
   if (payload === undefined) return { reply: state }
@@ -77,8 +82,9 @@ export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
 }
 
 /**
- * Wraps a handler so that it also keeps each item in a row, and replaces a row with the list's length at each change. If the rows do not match the state,
- * it adds an item that no client has sent, so that the check of the history fails.
+ * Wraps a handler so that it also keeps each item in a row, and replaces a row with the list's
+ * length at each change. If the rows do not match the state, it adds an item that no client has
+ * sent, so that the check of the history fails.
  */
 function withRows(handler: Handlers[string]): Handlers[string] {
   return (event) => {

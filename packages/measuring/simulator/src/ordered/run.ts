@@ -1,9 +1,11 @@
-// Runs one simulation with ordered objects: clients work while faults strike, the faults heal, and the Raft groups have to recover
-// (aftermath.ts). Then the clients' history is checked for linearizability (history.ts).
+// Runs one simulation with ordered objects: clients work while faults strike, the faults heal, and
+// the Raft groups have to recover (aftermath.ts). Then the clients' history is checked for
+// linearizability (history.ts).
 //
-// The eavesdropper checks Raft's safety from the nodes' messages, and tells `takeAim` when a fault would hurt most, as just after an election. Workloads
-// run beside the clients, and check one feature each: the bank sends, the league indexes, and the signups unique indexes. No group may shrink without a loss,
-// and after the faults every group must serve and follow the placement.
+// The eavesdropper checks Raft's safety from the nodes' messages, and tells `takeAim` when a fault
+// would hurt most, as just after an election. Workloads run beside the clients, and check one
+// feature each: the bank sends, the league indexes, and the signups unique indexes. No group may
+// shrink without a loss, and after the faults every group must serve and follow the placement.
 
 import { groupOf } from '@halley/cores'
 import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
@@ -31,7 +33,10 @@ const FAULTS_MS = 20_000
 /** Longer than a leader takes to step down without a majority. */
 const NOTICING_MS = 2_500
 
-/** Returns the violations, and the mechanisms that the run has used (ways.ts). @param world a world whose first nodes have just started */
+/**
+ * Returns the violations, and the mechanisms that the run has used (ways.ts).
+ * @param world a world whose first nodes have just started
+ */
 export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation[], OrderedWay[]] {
   const { agenda, trace } = world
   const history: Call[] = []
@@ -80,13 +85,15 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
-  // A message that a fault has delayed still blocks its link. And a leader needs a moment to notice that a member has lost its disk.
+  // A message that a fault has delayed still blocks its link. And a leader needs a moment to notice
+  // that a member has lost its disk.
   agenda.run(
     Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0))
   )
   agenda.run(Number.POSITIVE_INFINITY, areDone)
   const aftermath = new Aftermath(plan, world, faults, history, eavesdropper.changes)
-  // The callback names a watcher that has not seen the last write. The last requests are those of aftermath.ts, whose clients' names begin with `z`.
+  // The callback names a watcher that has not seen the last write. The last requests are those of
+  // aftermath.ts, whose clients' names begin with `z`.
   const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
       const last = history.findLast(
@@ -135,7 +142,10 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
   return [violations, ways]
 }
 
-/** Checks that the last write to a recovered group has a higher revision than any that clients saw before the first recovery. */
+/**
+ * Checks that the last write to a recovered group has a higher revision than any that clients saw
+ * before the first recovery.
+ */
 function checkFencing(
   plan: Plan,
   history: readonly Call[],
@@ -163,19 +173,25 @@ function checkFencing(
 /** By then the groups have been founded, and have grown to their size. */
 const FORMED_MS: Millis = FOUNDING_MS + 4_000
 
-/** If one node or one link fails, and nothing else, all other nodes serve every request at its first attempt. */
+/**
+ * If one node or one link fails, and nothing else, all other nodes serve every request at its first
+ * attempt.
+ */
 function checkAvailable(
   { faults, founders, world, nodes }: Plan,
   history: readonly Call[]
 ): Violation[] {
   const { links, disk, node } = world
-  // The check is skipped if messages or stores fail or stall at random, if there are several faults, or if the fault strikes within 3 s of the first
-  // request, while the groups may still be forming, or if `copiesSlowly`. With a fault, it also needs groups of three, and at most one node that is not spared.
+  // The check is skipped if messages or stores fail or stall at random, if there are several
+  // faults, or if the fault strikes within 3 s of the first request, while the groups may still be
+  // forming, or if `copiesSlowly`. With a fault, it also needs groups of three, and at most one
+  // node that is not spared.
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
   const isFormed =
     (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
-  // A bank is so busy that a member may fall behind a short log. Its snapshot, in tiny pieces, then takes longer than a request waits.
+  // A bank is so busy that a member may fall behind a short log. Its snapshot, in tiny pieces, then
+  // takes longer than a request waits.
   const copiesSlowly =
     node.destinations !== undefined && node.logEntries <= 20 && node.pieceBytes <= 2_000
   if (trouble > 0 || others.length > 0 || !isFormed || copiesSlowly) return []
@@ -207,7 +223,8 @@ function isSpared(id: string, fault: Plan['faults'][number]): boolean {
     case 'partition':
       return !fault.from.includes(id)
     case 'cut': {
-      // A single cut link spares both of its ends. Otherwise the smaller side is the one that is cut off.
+      // A single cut link spares both of its ends. Otherwise the smaller side is the one that is
+      // cut off.
       const [few, many] = [fault.from, fault.to].sort((a, b) => a.length - b.length)
       return (few?.length === 1 && many?.length === 1) || !few?.includes(id)
     }

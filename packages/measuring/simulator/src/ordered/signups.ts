@@ -1,5 +1,6 @@
-// Checks unique indexes in simulated runs with ordered objects. A few new instances at a time try to take the same name (a "signup") while the faults
-// strike. Some give their name up again, and another instance tries to take it right afterwards. When the faults have healed:
+// Checks unique indexes in simulated runs with ordered objects. A few new instances at a time try
+// to take the same name (a "signup") while the faults strike. Some give their name up again, and
+// another instance tries to take it right afterwards. When the faults have healed:
 //
 // - No name has two holders.
 // - An instance whose call succeeded has had its name, and one that was refused has not changed.
@@ -16,14 +17,20 @@ import { ANSWER_MS, catalogOf, Workload } from './workload.ts'
 /** A plan with this key has signups. */
 export const SIGNUPS_KEY = 'member/other'
 
-/** A call appends a name to the instance's `items`, and stores it in the indexed field `rank`. So the instance holds the name that is its last item. */
+/**
+ * A call appends a name to the instance's `items`, and stores it in the indexed field `rank`. So
+ * the instance holds the name that is its last item.
+ */
 const NAMES: IndexDefinition = { key: ['rank'], unique: true }
 
 const CATALOG = catalogOf('member', 1, [NAMES])
 
 const ROUNDS = 40
 
-/** After the faults, a violation counts if it lasts this long. A call that was delayed may still arrive. */
+/**
+ * After the faults, a violation counts if it lasts this long. A call that was delayed may still
+ * arrive.
+ */
 const SETTLING_MS = 30_000
 
 /** One instance, and the name that it has tried to take. */
@@ -64,7 +71,10 @@ export class Signups extends Workload {
     agenda.after(prng.below(700), () => this.#play(left - 1))
   }
 
-  /** The holder gives its name up, and a new instance tries to take it without waiting. So the new one may see a release that is never committed. */
+  /**
+   * The holder gives its name up, and a new instance tries to take it without waiting. So the new
+   * one may see a release that is never committed.
+   */
   #passOn({ id, name }: Signup): void {
     const [prng, { nodes }] = [this.prng, this.plan]
     if (!this.isOpen) return

@@ -1,5 +1,6 @@
-// Coverage marks ("ways"): mechanisms that must be used at least once when many seeds with ordered objects are run (../cli/report.ts). The checks would say
-// nothing about a mechanism that no run has used.
+// Coverage marks ("ways"): mechanisms that must be used at least once when many seeds with ordered
+// objects are run (../cli/report.ts). The checks would say nothing about a mechanism that no run
+// has used.
 export const ORDERED_WAYS = [
   'snapshot',
   'joint change',

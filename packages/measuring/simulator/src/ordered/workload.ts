@@ -1,5 +1,6 @@
-// The base class of the extra workloads of simulated runs with ordered objects: bank.ts, league.ts and signups.ts. Each makes requests of its own while the
-// faults strike, and checks their outcome when the faults have healed.
+// The base class of the extra workloads of simulated runs with ordered objects: bank.ts, league.ts
+// and signups.ts. Each makes requests of its own while the faults strike, and checks their outcome
+// when the faults have healed.
 
 import { type IndexDefinition, indexId } from '@halley/class-model'
 import type { IndexCatalog } from '@halley/cores'

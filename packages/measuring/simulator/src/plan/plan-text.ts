@@ -1,5 +1,5 @@
-// Writes and parses the plan of a simulated run (plan.ts) as text. People can read and change it, and a failure can be kept in a file and
-// run again. Parsing the text gives the same plan.
+// Writes and parses the plan of a simulated run (plan.ts) as text. People can read and change it,
+// and a failure can be kept in a file and run again. Parsing the text gives the same plan.
 //
 //   seed 3782
 //   nodes n0 n1 n2 n3, the last 1 joining
@@ -168,7 +168,10 @@ function changedOptions(node: NodeOptions): Partial<NodeOptions> {
   )
 }
 
-/** The values as ` name=value`. A value that is true is written as its name alone, and one that is false or absent not at all. */
+/**
+ * The values as ` name=value`. A value that is true is written as its name alone, and one that is
+ * false or absent not at all.
+ */
 function formatValues(values: Readonly<Record<string, unknown>>): string {
   return Object.entries(values)
     .filter(([, value]) => value !== undefined && value !== false)

@@ -1,7 +1,9 @@
-// A plan: everything that is decided before a simulated run begins, down to each request and each fault.
+// A plan: everything that is decided before a simulated run begins, down to each request and each
+// fault.
 //
-// A seed draws a plan (draw/plan.ts), and the plan determines the run. A plan without some of its requests or faults is still a plan. So a
-// failing one can be shrunk (shrink.ts) and kept as text (plan-text.ts).
+// A seed draws a plan (draw/plan.ts), and the plan determines the run. A plan without some of its
+// requests or faults is still a plan. So a failing one can be shrunk (shrink.ts) and kept as text
+// (plan-text.ts).
 
 import type { Key, Millis, NodeId, Quorum } from '@halley/model'
 import type { Oddity } from '../odd/oddities.ts'
@@ -14,7 +16,10 @@ export interface Plan {
   readonly nodes: readonly NodeId[]
   /** The number of nodes that start with the world. The others join through a `join` step. */
   readonly founders: number
-  /** Nodes that cannot be dialled. Others reach them only through relays, or over a connection that they have opened (world/network/nat.ts). */
+  /**
+   * Nodes that cannot be dialled. Others reach them only through relays, or over a connection that
+   * they have opened (world/network/nat.ts).
+   */
   readonly behindNat: readonly NodeId[]
   readonly clocks: readonly ClockOptions[]
   readonly world: WorldOptions
@@ -39,7 +44,10 @@ export interface KeyPlan {
 export interface ClientPlan {
   readonly name: string
   readonly steps: readonly ClientStep[]
-  /** If set, the client numbers its ordered requests in a session, and declares them finished after this many. An unsigned one without retries has no id. */
+  /**
+   * If set, the client numbers its ordered requests in a session, and declares them finished after
+   * this many. An unsigned one without retries has no id.
+   */
   readonly markEvery?: number
 }
 
@@ -56,13 +64,21 @@ export interface ClientStep {
   readonly key: Key
   /** Whether the request carries the context that the client last received for the key. */
   readonly knowing: boolean
-  /** For a put: the text that it writes, which no other put writes. A get sends it as its payload. */
+  /**
+   * For a put: the text that it writes, which no other put writes. A get sends it as its payload.
+   */
   readonly tag?: string
   /** For a put to a key without code: how many bytes its value has besides the tag. */
   readonly padding?: number
-  /** For a put to a key without code: it has no context, and so replaces what is there. Other puts have at least an empty one. */
+  /**
+   * For a put to a key without code: it has no context, and so replaces what is there. Other puts
+   * have at least an empty one.
+   */
   readonly replaces?: boolean
-  /** For a put to a key with a program: it brings the code, unless its client knows that the object exists (../run/clients.ts). */
+  /**
+   * For a put to a key with a program: it brings the code, unless its client knows that the object
+   * exists (../run/clients.ts).
+   */
   readonly code?: boolean
   /** For a put: it is the dry run of a deploy. */
   readonly dry?: boolean
@@ -76,15 +92,23 @@ export interface ClientStep {
   readonly proof?: 'signed' | 'forged'
   /** Present if the request has an id: how often the client retries it at most. */
   readonly retries?: number
-  /** The connection breaks this long after the first attempt was sent. No answer to that attempt reaches the client. */
+  /**
+   * The connection breaks this long after the first attempt was sent. No answer to that attempt
+   * reaches the client.
+   */
   readonly lostMs?: Millis
-  /** For an ordered object: the write has `If-Match` with the context that the client last received. */
+  /**
+   * For an ordered object: the write has `If-Match` with the context that the client last received.
+   */
   readonly matching?: boolean
   /** For an ordered object: instead of a get, the client lists this many objects of its group. */
   readonly listed?: number
   /** For a get of an ordered object: how long the client waits for a later reply. */
   readonly waitMs?: Millis
-  /** For a put to an instance, which is sent as a call: how the call fails after it has changed the state and the rows. */
+  /**
+   * For a put to an instance, which is sent as a call: how the call fails after it has changed the
+   * state and the rows.
+   */
   readonly flaw?: 'throws' | 'refused'
   /** With `lostMs`: the node does not notice that the connection broke. */
   readonly unnoticed?: boolean
@@ -94,7 +118,10 @@ export interface ClientStep {
 export const FOUNDING_MS = 2_000
 
 interface At {
-  /** Milliseconds since the clients began. It is negative for a fault before that, down to -FOUNDING_MS. */
+  /**
+   * Milliseconds since the clients began. It is negative for a fault before that, down to
+   * -FOUNDING_MS.
+   */
   readonly atMs: Millis
 }
 
@@ -116,15 +143,16 @@ export type FaultStep =
   /** The node ends as by `kill -9`, and restarts after `forMs`. */
   | (Lasting & { readonly do: 'crash'; readonly node: NodeId })
   /**
-   * An operator makes a backup of the node's disk. After `forMs` the node ends, and restarts on the backup. If `unnoticed`, that is a
-   * snapshot of the whole disk, which the node cannot tell from the original.
+   * An operator makes a backup of the node's disk. After `forMs` the node ends, and restarts on the
+   * backup. If `unnoticed`, that is a snapshot of the whole disk, which the node cannot tell from
+   * the original.
    */
   | (Lasting & { readonly do: 'restore'; readonly node: NodeId; readonly unnoticed?: true })
   /** The process stalls. Its inputs wait. */
   | (Lasting & { readonly do: 'stall'; readonly node: NodeId })
   /**
-   * The node is away for longer than the grace time: its machine is suspended, switched off if `off`, or running without a network if
-   * `unplugged`. The run waits until it is back.
+   * The node is away for longer than the grace time: its machine is suspended, switched off if
+   * `off`, or running without a network if `unplugged`. The run waits until it is back.
    */
   | (Lasting & {
       readonly do: 'sleep'
@@ -177,9 +205,11 @@ export type FaultStep =
   | Aim
 
 /**
- * A targeted fault: from `atMs` on, it strikes `afterMs` after some leader or voter has sent a message of this kind, up to `times` times
- * (ordered/aims.ts). The `blow` hits the sender: `mute` cuts its outgoing links, `split` isolates it with the new members, `crash-alone` restarts it in
- * isolation, and `tie` makes two candidates ask for its vote. `wipe` and `restore` make a follower lose entries, and then isolate the sender.
+ * A targeted fault: from `atMs` on, it strikes `afterMs` after some leader or voter has sent a
+ * message of this kind, up to `times` times (ordered/aims.ts). The `blow` hits the sender: `mute`
+ * cuts its outgoing links, `split` isolates it with the new members, `crash-alone` restarts it in
+ * isolation, and `tie` makes two candidates ask for its vote. `wipe` and `restore` make a follower
+ * lose entries, and then isolate the sender.
  */
 export interface Aim extends Lasting {
   readonly do: 'aim'
@@ -198,10 +228,15 @@ export interface Aim extends Lasting {
   readonly times: number
 }
 
-/** Seeds that begin with this letter draw worlds with ordered objects, which have clients and checks of their own (ordered/). */
+/**
+ * Seeds that begin with this letter draw worlds with ordered objects, which have clients and checks
+ * of their own (ordered/).
+ */
 export const ORDERED_SEED = 'o'
 
-/** Seeds that begin with this letter draw worlds with owned keys and dishonest nodes (dishonest/). */
+/**
+ * Seeds that begin with this letter draw worlds with owned keys and dishonest nodes (dishonest/).
+ */
 export const DISHONEST_SEED = 'd'
 
 /** Seeds that begin with this letter draw worlds with odd participants (odd/). */
@@ -210,7 +245,10 @@ export const ODD_SEED = 'x'
 export const LIES = ['alter', 'replay', 'drop', 'vector', 'transplant', 'intrude', 'vouch'] as const
 export type Lie = (typeof LIES)[number]
 
-/** The keys of two test objects (draw/variations.ts): one counts its gets, and one counts how often each call has changed it. */
+/**
+ * The keys of two test objects (draw/variations.ts): one counts its gets, and one counts how often
+ * each call has changed it.
+ */
 export const VISITS = 'visits'
 export const LEDGER = 'ledger'
 
@@ -220,7 +258,10 @@ export function isCalm({ faults, world: { links, disk } }: Plan): boolean {
   return faults.length === 0 && trouble === 0
 }
 
-/** Whether CPU budgets or storage quotas are so small that objects may not finish their timers and merges within the run. */
+/**
+ * Whether CPU budgets or storage quotas are so small that objects may not finish their timers and
+ * merges within the run.
+ */
 export function isScarce(plan: Plan): boolean {
   const { node } = plan.world
   return Math.min(node.objectCpuMs, node.ownerCpuMs, node.handlerPercent) < 1 || lacksRoom(plan)
@@ -260,7 +301,10 @@ export function refusesCopies(plan: Plan): boolean {
   return plan.world.node.limitsCopies === true && hasSmallQuotas(plan)
 }
 
-/** Where homes refuse copies, every third node has plenty of room, so that it keeps coordinating writes that the others refuse. */
+/**
+ * Where homes refuse copies, every third node has plenty of room, so that it keeps coordinating
+ * writes that the others refuse.
+ */
 export function isRoomy(plan: Plan, node: NodeId): boolean {
   return refusesCopies(plan) && plan.nodes.indexOf(node) % 3 === 0
 }

@@ -1,5 +1,5 @@
-// Shrinks the plan of a failing simulation: it removes faults, clients, requests, keys and sources of trouble, as long as the plan still
-// fails. What is left explains the failure.
+// Shrinks the plan of a failing simulation: it removes faults, clients, requests, keys and sources
+// of trouble, as long as the plan still fails. What is left explains the failure.
 //
 // It tries to remove halves first, then quarters, and so on, which is Zeller's delta debugging.
 
@@ -10,7 +10,10 @@ import type { Plan } from './plan.ts'
 /** Runs a plan, and returns whether it still fails in the same way. */
 export type StillFails = (plan: Plan) => boolean
 
-/** @param mayRun is called before each run. If it returns false, the smallest plan so far is returned. */
+/**
+ * @param mayRun is called before each run. If it returns false, the smallest plan so far is
+ *   returned.
+ */
 export function shrink(plan: Plan, isBad: StillFails, mayRun: () => boolean): Plan {
   let smallest = plan
   const attempt = (smaller: Plan): boolean => {

@@ -1,5 +1,6 @@
-// Simulated clients. Most send a request, wait for the answer, pause, and send the next one. Each put writes a text that no other put
-// writes (check/tags.ts), so that the checkers can follow it. Others watch an object.
+// Simulated clients. Most send a request, wait for the answer, pause, and send the next one. Each
+// put writes a text that no other put writes (check/tags.ts), so that the checkers can follow it.
+// Others watch an object.
 
 import type { WatchCursor } from '@halley/cores'
 import {
@@ -57,7 +58,10 @@ export abstract class PlannedClient {
     this.#next = this.own.steps.length
   }
 
-  /** Sends the request of step number `at`, and calls `begin` when it is over. `id` is unique in the run. */
+  /**
+   * Sends the request of step number `at`, and calls `begin` when it is over. `id` is unique in the
+   * run.
+   */
   protected abstract take(step: ClientStep, id: string, at: number): void
 
   /** The step's signature, if it has one. */
@@ -74,17 +78,22 @@ export abstract class PlannedClient {
     }
   }
 
-  /** The node's wall clock. If the node has not joined yet, a retry takes the request to another one. */
+  /**
+   * The node's wall clock. If the node has not joined yet, a retry takes the request to another
+   * one.
+   */
   protected timeAt(node: NodeId): Millis {
     return this.world.hosts.get(node)?.reading ?? EPOCH_MS + Math.floor(this.world.agenda.now)
   }
 }
 
 /**
- * A client of always-writable objects. It reacts to some failures as a program would, with a second request:
+ * A client of always-writable objects. It reacts to some failures as a program would, with a second
+ * request:
  *
  *   an update finds no object                       it creates the object
- *   an update cannot tell whether there is one      it writes anyway: the code, or else a plain value
+ *   an update cannot tell whether there is one      it writes anyway: the code, or else a plain
+ *                                                   value
  *   a put of code finds an object                   it updates that
  *   only the creator may delete or deploy           it asks the creator's node
  */
@@ -155,7 +164,8 @@ export class Client extends PlannedClient {
       }
     if (op === 'put') return this.#put(step, this.#firstKindOf(step))
     const context = knowing ? this.#contexts.get(key) : undefined
-    // A client that knows the object also knows the password that the test object `veto` requires for a delete (../world/programs.ts).
+    // A client that knows the object also knows the password that the test object `veto` requires
+    // for a delete (../world/programs.ts).
     return {
       op,
       key,
@@ -222,12 +232,18 @@ export class Client extends PlannedClient {
   }
 }
 
-/** What a put brings: a plain value, the code and the first state of an object, or a value for its onUpdate. */
+/**
+ * What a put brings: a plain value, the code and the first state of an object, or a value for its
+ * onUpdate.
+ */
 type PutKind = 'value' | 'code' | 'update'
 
 const RECONNECT_MS = 1_000
 
-/** Starts the plan's watchers, w0, w1 and so on. Each watches an object at one node, and reconnects when the node is back. */
+/**
+ * Starts the plan's watchers, w0, w1 and so on. Each watches an object at one node, and reconnects
+ * when the node is back.
+ */
 export function beginWatching({ watchers }: Plan, world: World): void {
   for (const [at, { node, key }] of watchers.entries()) {
     const watch = (seen?: WatchCursor): void => {

@@ -1,4 +1,5 @@
-// Injects the faults of a simulation's plan (../plan/plan.ts) at their times, and ends them all when the clients are done.
+// Injects the faults of a simulation's plan (../plan/plan.ts) at their times, and ends them all
+// when the clients are done.
 import { type Millis, mayExport, type NodeId } from '@halley/model'
 import { addParticipant } from '../odd/oddities.ts'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
@@ -12,7 +13,10 @@ const OPERATOR_MS = 10_000
 /** The faults by which a node loses data. */
 const HARMS: ReadonlySet<FaultStep['do']> = new Set(['die', 'remove', 'restore', 'wipe', 'damage'])
 
-/** An operator has forced a recovery of these groups of ordered objects. With 'all', they are created again. */
+/**
+ * An operator has forced a recovery of these groups of ordered objects. With 'all', they are
+ * created again.
+ */
 export interface Recovery {
   readonly at: Millis
   readonly groups: 'all' | readonly number[]
@@ -145,9 +149,11 @@ export class Faults {
       case 'damage':
         return this.#at(step.node)?.disk.order.damage(step.which)
       case 'recover':
-        // At a node that knows of no groups, this would create a second set of groups, which cannot be repaired.
+        // At a node that knows of no groups, this would create a second set of groups, which cannot
+        // be repaired.
         return this.#at(step.node)?.node?.groups === undefined ? undefined : this.recover(step.node)
-      // These are read from the plan elsewhere: by ../ordered/aims.ts, ../dishonest/liar.ts and `#join`.
+      // These are read from the plan elsewhere: by ../ordered/aims.ts, ../dishonest/liar.ts and
+      // `#join`.
       case 'aim':
       case 'lie':
       case 'odd':
@@ -197,7 +203,10 @@ export class Faults {
     this.#start(node)
   }
 
-  /** Runs `destroyDisk`. If that disk was the last one with the record of the groups' creation (`F`), the cluster begins again, empty. */
+  /**
+   * Runs `destroyDisk`. If that disk was the last one with the record of the groups' creation
+   * (`F`), the cluster begins again, empty.
+   */
   #destroy(destroyDisk: () => void): void {
     const isFounded = (): boolean =>
       [...this.#world.hosts.values()].some(
@@ -237,7 +246,8 @@ export class Faults {
       fault.do === 'odd' && fault.node === node ? fault.how : []
     )
     addParticipant(this.#world, node, [via], clock, { oddity, behindNat: behindNat.includes(node) })
-    // An unplugged node does not reach a newcomer either. The cut ends just after it is plugged in again.
+    // An unplugged node does not reach a newcomer either. The cut ends just after it is plugged in
+    // again.
     for (const [other, until] of this.#unplugged) {
       this.#cut([node], [other], until + 1 - this.#world.agenda.now)
       this.#cut([other], [node], until + 1 - this.#world.agenda.now)

@@ -1,5 +1,6 @@
-// A simulated client's call with an idempotency key, retried as packages/interfaces/client does it (docs/build/client.md, "Retries"): after a lost answer or
-// a transient failure, the client sends the request to the next node, with the same id and the time since the first attempt.
+// A simulated client's call with an idempotency key, retried as packages/interfaces/client does it
+// (docs/build/client.md, "Retries"): after a lost answer or a transient failure, the client sends
+// the request to the next node, with the same id and the time since the first attempt.
 import type { ClientRequest, ClientResponse, Failure, Millis, NodeId } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { ClientStep } from '../plan/plan.ts'
@@ -15,7 +16,9 @@ export interface Call {
   readonly done: (response?: ClientResponse) => void
 }
 
-/** Transient failures that say that the attempt had no effect. The next attempt counts as the first. */
+/**
+ * Transient failures that say that the attempt had no effect. The next attempt counts as the first.
+ */
 const NO_EFFECT: ReadonlySet<string> = new Set([
   'BUSY',
   'NO_REPLICA',
@@ -24,7 +27,10 @@ const NO_EFFECT: ReadonlySet<string> = new Set([
 ])
 const TRANSIENT: ReadonlySet<string> = new Set([...NO_EFFECT, 'TIMEOUT', 'STOPPING'])
 
-/** The pause before the second retry. It doubles with each further one. The first retry leaves at once. */
+/**
+ * The pause before the second retry. It doubles with each further one. The first retry leaves at
+ * once.
+ */
 const BACKOFF_MS = 100
 
 export function callWithRetries(

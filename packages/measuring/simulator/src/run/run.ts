@@ -4,14 +4,16 @@
 //
 // - safety: the clients work while faults happen.
 // - healed: all faults are over, and the nodes repair their copies.
-// - full, full look, room: only if homes may refuse copies. Full homes cannot converge, so `full` and `full look` first read every key as the next two
-//   phases do. Then `room` raises the quotas.
-// - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
+// - full, full look, room: only if homes may refuse copies. Full homes cannot converge, so `full`
+//   and `full look` first read every key as the next two phases do. Then `room` raises the quotas.
+// - reading: every key is read three times through several nodes, so that the nodes refresh their
+//   cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
 //
-// Three kinds of plan have phases and checks of their own: those with ordered objects (../ordered), with owned keys and lying nodes (../dishonest), and
-// with nodes that have unusual flags, a poor machine or a poor link (../odd). A seed's first letter chooses the kind.
+// Three kinds of plan have phases and checks of their own: those with ordered objects (../ordered),
+// with owned keys and lying nodes (../dishonest), and with nodes that have unusual flags, a poor
+// machine or a poor link (../odd). A seed's first letter chooses the kind.
 
 import type { Way } from '@halley/cores'
 import { createPrng, isOrdered, isOwned, type Millis, type NodeId } from '@halley/model'
@@ -48,7 +50,10 @@ export interface RunResult {
   readonly plan: Plan
   readonly trace: Trace
   readonly violations: readonly Violation[]
-  /** The routes that requests have taken (dht/request-path/src/request/plan.ts), or the Raft mechanisms used (../ordered/ways.ts). */
+  /**
+   * The routes that requests have taken (dht/request-path/src/request/plan.ts), or the Raft
+   * mechanisms used (../ordered/ways.ts).
+   */
   readonly ways: readonly (Way | OrderedWay)[]
   /** Virtual milliseconds that passed. */
   readonly tookMs: Millis
@@ -56,12 +61,18 @@ export interface RunResult {
 
 /** The longest time that the safety phase may take. */
 const SAFETY_MS = 180_000
-/** The time after which all hints are delivered. It is longer than the longest pause between two probes of a node. */
+/**
+ * The time after which all hints are delivered. It is longer than the longest pause between two
+ * probes of a node.
+ */
 const HANDOFF_MS = 90_000
 /** Within this time there is a moment when no node has open work. */
 const REST_MS = 10_000
 
-/** Runs the plan that `seed` draws. Tests pass a faulty node as `build`, to see whether the checkers notice. */
+/**
+ * Runs the plan that `seed` draws. Tests pass a faulty node as `build`, to see whether the checkers
+ * notice.
+ */
 export function runSeed(seed: string, wishes: DrawOptions = {}, build?: Build): RunResult {
   return runPlan(planOf(seed, wishes), build)
 }
@@ -161,7 +172,10 @@ function readAll(plan: Plan, world: World, pick: <T>(items: readonly T[]) => T):
       world.agenda.after(at * 1_000, () => world.ask(node, 'reader', { op: 'get', key }))
 }
 
-/** Writes into the trace what is there at the end: all copies, all hints, and what each node has in progress. */
+/**
+ * Writes into the trace what is there at the end: all copies, all hints, and what each node has in
+ * progress.
+ */
 function takeStock(hosts: ReadonlyMap<NodeId, Host>, trace: Trace): void {
   for (const { id, disk, load, gone, left } of hosts.values()) {
     if (gone || left) continue

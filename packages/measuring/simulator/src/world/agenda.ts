@@ -1,5 +1,5 @@
-// The simulator's virtual time: a queue of actions, each with the moment when it is due. The clock jumps from one moment to the next, so no
-// real time passes.
+// The simulator's virtual time: a queue of actions, each with the moment when it is due. The clock
+// jumps from one moment to the next, so no real time passes.
 //
 // Actions that are due at the same moment run in the order in which they were added.
 import type { Cancel, Millis } from '@halley/model'
@@ -14,7 +14,10 @@ interface Entry {
 }
 
 export class Agenda {
-  /** What has caused the current action, such as a client's request. Each action inherits it from the one that added it. */
+  /**
+   * What has caused the current action, such as a client's request. Each action inherits it from
+   * the one that added it.
+   */
   cause: unknown
   readonly #queue = new Queue<Entry>()
   #now: Millis = 0

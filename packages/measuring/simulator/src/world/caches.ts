@@ -1,6 +1,8 @@
-// The simulator's stand-in for `comet.cached`, which keeps values in a sandbox's heap between events. A node names the heap to use by its stamp.
-// Here every ordered object caches its state, and its handlers trust the cache instead of what is stored. No heap is ever dropped, not even by a restart.
-// So a node that names the heap of another version loses or invents changes, which ../ordered/history.ts detects.
+// The simulator's stand-in for `comet.cached`, which keeps values in a sandbox's heap between
+// events. A node names the heap to use by its stamp. Here every ordered object caches its state,
+// and its handlers trust the cache instead of what is stored. No heap is ever dropped, not even by
+// a restart. So a node that names the heap of another version loses or invents changes, which
+// ../ordered/history.ts detects.
 import { type EncodedValue, isOrdered } from '@halley/model'
 import type { Outcome } from './programs.ts'
 import type { Handle } from './sandbox.ts'

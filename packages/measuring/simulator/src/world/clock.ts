@@ -1,6 +1,7 @@
 // The clocks of a simulated machine. A node sees no other time.
 //
-// The wall clock is wrong by some seconds, and a fault may set it. The monotonic clock is never set. Both drift.
+// The wall clock is wrong by some seconds, and a fault may set it. The monotonic clock is never
+// set. Both drift.
 import type { Millis } from '@halley/model'
 
 export interface ClockOptions {
@@ -12,10 +13,16 @@ export interface ClockOptions {
 
 export const TRUE_CLOCK: ClockOptions = { offsetMs: 0, drift: 0 }
 
-/** The wall clock at the beginning of the world: a day in 2030, so that timestamps look like timestamps. */
+/**
+ * The wall clock at the beginning of the world: a day in 2030, so that timestamps look like
+ * timestamps.
+ */
 export const EPOCH_MS = 1_900_000_000_000
 
-/** The monotonic clock at the beginning of the world. It is far from the wall clock, so that a node that confuses the two fails at once. */
+/**
+ * The monotonic clock at the beginning of the world. It is far from the wall clock, so that a node
+ * that confuses the two fails at once.
+ */
 const STEADY_MS = 1_000_000_000
 
 export class Clock {
@@ -33,7 +40,10 @@ export class Clock {
     this.options = { ...this.options, offsetMs: this.options.offsetMs + byMs }
   }
 
-  /** Suspends the machine. Its monotonic clock stops for this time, as on Linux, and does not go back if suspensions overlap. */
+  /**
+   * Suspends the machine. Its monotonic clock stops for this time, as on Linux, and does not go
+   * back if suspensions overlap.
+   */
   suspend(worldMs: Millis, forMs: Millis): void {
     const from = Math.max(worldMs, this.#resumesAt)
     this.#resumesAt = Math.max(from, worldMs + forMs)
@@ -51,7 +61,10 @@ export class Clock {
     return Math.floor(STEADY_MS + runMs * (1 + this.options.drift))
   }
 
-  /** The world's time at which the monotonic clock has reached `at`. It is rounded up, so that nothing happens too early. */
+  /**
+   * The world's time at which the monotonic clock has reached `at`. It is rounded up, so that
+   * nothing happens too early.
+   */
   worldTimeOf(at: Millis): Millis {
     return (Math.ceil(at) - STEADY_MS) / (1 + this.options.drift) + this.#suspendedMs + 0.01
   }

@@ -1,5 +1,6 @@
-// The CPU of a simulated machine of limited speed. It runs one job at a time, in the order of arrival, and each job charges what it has cost.
-// Machines have none by default, and are then infinitely fast.
+// The CPU of a simulated machine of limited speed. It runs one job at a time, in the order of
+// arrival, and each job charges what it has cost. Machines have none by default, and are then
+// infinitely fast.
 import type { Millis } from '@halley/model'
 import { Queue } from '../queue.ts'
 import type { Action, Agenda } from './agenda.ts'
@@ -15,7 +16,10 @@ export class Cpu {
   costs: CpuCosts
   /** The sum of all charges. */
   usedMs: Millis = 0
-  /** Called before the node judges its timeouts, which is when a real driver reports the time that it has lost. */
+  /**
+   * Called before the node judges its timeouts, which is when a real driver reports the time that
+   * it has lost.
+   */
   beforeTimeouts: Action | undefined
   readonly #agenda: Agenda
   readonly #jobs = new Queue<Action>()

@@ -1,5 +1,6 @@
-// The test object `diary` (programs.ts) changes its timers, its lifetime and its quorum at random, and notes each change in its state. Its onMerge unites
-// the notes. So the state says which values each part may have, whatever a node keeps to decide that (../check/parts.ts).
+// The test object `diary` (programs.ts) changes its timers, its lifetime and its quorum at random,
+// and notes each change in its state. Its onMerge unites the notes. So the state says which values
+// each part may have, whatever a node keeps to decide that (../check/parts.ts).
 import { createPrng, type Millis, type Prng, type Value } from '@halley/model'
 
 /** The timer `soon` falls due during a run, and `late` does not. */
@@ -9,7 +10,10 @@ export type Part = (typeof PARTS)[number]
 /** The value of a part that was never set, and of a timer that was cleared or has run. */
 export const UNSET = 0
 
-/** Lifetimes are multiples of this, which is much longer than a run. So an expiry shows which lifetime it comes from. */
+/**
+ * Lifetimes are multiples of this, which is much longer than a run. So an expiry shows which
+ * lifetime it comes from.
+ */
 export const LIFETIME_STEP_MS = 86_400_000
 
 export type Note = {
@@ -51,7 +55,10 @@ function isInForce({ value, isReplaced, hasRun }: Note): boolean {
   return value !== UNSET && !isReplaced && !hasRun
 }
 
-/** The diary in a state. It leaves out `replication`, which would otherwise be applied again by each event. */
+/**
+ * The diary in a state. It leaves out `replication`, which would otherwise be applied again by each
+ * event.
+ */
 export function diaryOf(state: Value): Diary {
   const { items = [], origins = [], notes = [] } = state as Partial<Diary>
   return { items, origins, notes }
@@ -65,7 +72,10 @@ interface Event {
   readonly seed: () => string
 }
 
-/** The handlers. A get with a payload changes one part, and each get answers with the `release` of the code. */
+/**
+ * The handlers. A get with a payload changes one part, and each get answers with the `release` of
+ * the code.
+ */
 export function diaryHandlers(release: number) {
   return {
     onPut: ({ state, seed }: Event) => ({
@@ -151,7 +161,9 @@ function lifetimeOf(diary: Diary): number {
   return Math.max(...latestValues(diary, 'lifetime')) || Number.POSITIVE_INFINITY
 }
 
-/** Whether a side has run the timer, and knows each request of the sides where it has yet to run. */
+/**
+ * Whether a side has run the timer, and knows each request of the sides where it has yet to run.
+ */
 function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
   const waiting = diaries.filter(({ notes }) =>
     notes.some((note) => note.id === id && isInForce(note))
@@ -159,7 +171,10 @@ function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
   return sidesThatRan(id, diaries).some((side) => waiting.every((other) => knowsAllOf(side, other)))
 }
 
-/** If a timer was set again and has then run, its former time still holds for the requests that it has missed. */
+/**
+ * If a timer was set again and has then run, its former time still holds for the requests that it
+ * has missed.
+ */
 function withSkippedTimers(notes: Note[], diaries: readonly Diary[]): Note[] {
   const latest = notes.filter(({ part, isReplaced }) => part === 'soon' && !isReplaced)
   if (!latest.every(({ hasRun }) => hasRun)) return notes

@@ -1,5 +1,6 @@
-// The digest of a run: a hash of all messages, stores and answers, with their times. Everything is hashed in its wire format, so the digest
-// does not depend on the names or shapes of types. A change that only moves or renames code leaves it unchanged.
+// The digest of a run: a hash of all messages, stores and answers, with their times. Everything is
+// hashed in its wire format, so the digest does not depend on the names or shapes of types. A
+// change that only moves or renames code leaves it unchanged.
 import { createHash } from 'node:crypto'
 import { encodeMessage } from '@halley/model'
 import type { TraceEvent } from './trace.ts'

@@ -1,5 +1,6 @@
-// The two indexes that a simulated disk keeps beside its copies, in the order in which packages/dht/storage keeps them: the keys by replica
-// count (N) and position in the key space, for anti-entropy, and the timers by the time when they are due. A node reads both in pages. Each
+// The two indexes that a simulated disk keeps beside its copies, in the order in which
+// packages/dht/storage keeps them: the keys by replica count (N) and position in the key space, for
+// anti-entropy, and the timers by the time when they are due. A node reads both in pages. Each
 // entry is encoded and decoded as on a real disk.
 
 import type { Effect, Input } from '@halley/cores'
@@ -93,7 +94,10 @@ function partitionPoint<T>(sorted: readonly T[], isBefore: (item: T) => boolean)
 
 type TimerListing = Pick<Extract<Effect, { type: 'storage.timers' }>, 'after' | 'max'>
 
-/** Timers that a node is given when it starts. The page is tiny, so that the node has to ask for more. */
+/**
+ * Timers that a node is given when it starts. The page is tiny, so that the node has to ask for
+ * more.
+ */
 const FIRST_PAGE = 2
 
 export class TimerIndex {

@@ -2,8 +2,8 @@
 //
 // 1. A store that was acknowledged survives every crash.
 // 2. A store that was in progress during a crash is there completely, or not at all.
-// 3. Stores become durable one by one or in batches, as in a group commit. A crash leaves the whole batch or nothing of it. A disk that
-//    tears batches may also leave the first stores of one.
+// 3. Stores become durable one by one or in batches, as in a group commit. A crash leaves the whole
+//    batch or nothing of it. A disk that tears batches may also leave the first stores of one.
 //
 // Faults make the disk slow, hung, full or broken, and damage copies.
 
@@ -40,13 +40,19 @@ export interface DiskOptions {
   readonly storeFails: number
   readonly loadFails: number
   /**
-   * How stores become durable. `alone`: one by one, in any order. `batches`: all that arrive during one sync go into the next one. `torn`:
-   * as `batches`, but a crash may leave a part of a batch.
+   * How stores become durable. `alone`: one by one, in any order. `batches`: all that arrive during
+   * one sync go into the next one. `torn`: as `batches`, but a crash may leave a part of a batch.
    */
   readonly commits: 'alone' | 'batches' | 'torn'
-  /** Code of at least this many characters counts as stored by its hash, so messages omit it. By default, none does. */
+  /**
+   * Code of at least this many characters counts as stored by its hash, so messages omit it. By
+   * default, none does.
+   */
   readonly sharedCode?: number
-  /** Whether requests can read a copy synchronously, as from a real disk. By default, every read takes time. */
+  /**
+   * Whether requests can read a copy synchronously, as from a real disk. By default, every read
+   * takes time.
+   */
   readonly loadsAtOnce?: boolean
 }
 
@@ -57,7 +63,10 @@ type Debt = Extract<Effect, { type: 'storage.owe' }>['debts'][number]
 /** Why a copy cannot be read, as packages/dht/storage says it. */
 export type Unreadable = 'CORRUPT_VALUE' | 'READ_FAILED'
 
-/** One atomic change. An absent `record` or `local` stays as it is, and `forgotten` removes the copy. `un…` removes a hint, an index entry or a timer. */
+/**
+ * One atomic change. An absent `record` or `local` stays as it is, and `forgotten` removes the
+ * copy. `un…` removes a hint, an index entry or a timer.
+ */
 export type Store = Extract<Effect, { type: 'storage.store' }>['store'] & {
   /** The members of the ring. Such a store contains nothing else. */
   readonly membership?: Membership
@@ -91,7 +100,10 @@ export class Disk {
   uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
   membership: Membership | undefined
   versions: StoredVersions | undefined
-  /** The highest epoch of any copy. A copy's epoch says which of this disk's successive copies of the key it is. Its `mark` has that, and its N. */
+  /**
+   * The highest epoch of any copy. A copy's epoch says which of this disk's successive copies of
+   * the key it is. Its `mark` has that, and its N.
+   */
   epoch = 0
   /** How many stores have changed a copy. */
   copiesWritten = 0
@@ -125,7 +137,9 @@ export class Disk {
     this.#prng = prng
   }
 
-  /** Calls `done` with true once the store is durable, or with false if nothing of it was written. */
+  /**
+   * Calls `done` with true once the store is durable, or with false if nothing of it was written.
+   */
   store(store: Store, done: Done): void {
     const pending = { store, askedAt: this.#agenda.now, done }
     if (this.#options.commits === 'alone') return this.#sync([pending])
@@ -177,13 +191,15 @@ export class Disk {
   }
 
   /**
-   * Makes a backup. The returned function restores it, while the node is down. In the trace, each copy that has changed since the backup is first damaged,
-   * and then stored as it was in the backup. It is damaged again if it was so in the backup.
+   * Makes a backup. The returned function restores it, while the node is down. In the trace, each
+   * copy that has changed since the backup is first damaged, and then stored as it was in the
+   * backup. It is damaged again if it was so in the backup.
    */
   backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
     const { uptime, membership, versions, epoch } = from
     const [index, timers, order] = [from.index.copy(), from.timers.copy(), from.order.copy()]
-    // A real node gives up its memberships of Raft groups when it notices that its files are a backup, a copy, or were overwritten.
+    // A real node gives up its memberships of Raft groups when it notices that its files are a
+    // backup, a copy, or were overwritten.
     if (isNoticed) order.apply(withoutMembers(order))
     const isReplaced = isNoticed || this.isReplaced
     const [copies, debts, damaged] = [
@@ -273,7 +289,10 @@ export class Disk {
     return this.#damaged.has(key)
   }
 
-  /** Stores the overdrafts of objects' CPU budgets. This takes no time, because no node waits for it. */
+  /**
+   * Stores the overdrafts of objects' CPU budgets. This takes no time, because no node waits for
+   * it.
+   */
   owe(debts: readonly Debt[]): void {
     if (this.isFull || this.isBroken) return
     for (const debt of debts) {

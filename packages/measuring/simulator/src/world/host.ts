@@ -1,7 +1,8 @@
 // A simulated machine: one node with its disk and its clock.
 //
-// A crash loses the memory of the node, and the stores that its disk had not finished. The machine then starts again on the same disk.
-// While the node is stalled, as by swapping or garbage collection, its inputs wait. They also wait for the CPU, if the machine has one (cpu.ts).
+// A crash loses the memory of the node, and the stores that its disk had not finished. The machine
+// then starts again on the same disk. While the node is stalled, as by swapping or garbage
+// collection, its inputs wait. They also wait for the CPU, if the machine has one (cpu.ts).
 
 import {
   type ClientInput,
@@ -35,7 +36,10 @@ import { Hang } from './hang.ts'
 import type { Load, Trace } from './trace.ts'
 import { VERIFIER } from './users.ts'
 
-/** The part of a node that the world uses. Tests put a faulty node here, to see whether the checkers notice. */
+/**
+ * The part of a node that the world uses. Tests put a faulty node here, to see whether the checkers
+ * notice.
+ */
 export interface NodeLike {
   step(input: Input, now: Millis, wall: Millis): Effect[]
   deadline(): Deadline | undefined
@@ -73,7 +77,10 @@ export interface HostInit {
   readonly profile: RingStart['profile']
   /** In a ring: the nodes that it asks for the members. */
   readonly seeds: readonly NodeId[]
-  /** What the node needs to decide who is the first candidate for creating the groups of ordered objects. */
+  /**
+   * What the node needs to decide who is the first candidate for creating the groups of ordered
+   * objects.
+   */
   readonly creationFacts: () => CreationFacts
   /** The other nodes that this node knows in the overlay. */
   readonly contacts: () => readonly NodeId[]
@@ -96,7 +103,10 @@ export class Host {
   cpu: Cpu | undefined
   /** The options of the running node, and of its next start. */
   options: NodeOptions
-  /** The node's incarnation, which counts its starts. An answer to an earlier incarnation is dropped. */
+  /**
+   * The node's incarnation, which counts its starts. An answer to an earlier incarnation is
+   * dropped.
+   */
   life = 0
   /** When the node last started, by its monotonic clock. */
   startedAt: Millis = 0
@@ -104,7 +114,10 @@ export class Host {
   gone = false
   /** Whether the node has left the ring and stopped. */
   left = false
-  /** Set when its operator asks the node to leave for good: how many copies and group memberships it could not hand over. */
+  /**
+   * Set when its operator asks the node to leave for good: how many copies and group memberships it
+   * could not hand over.
+   */
   notHandedOver: number | undefined
   readonly #init: HostInit
   #earlierWays: readonly Way[] = []
@@ -153,7 +166,10 @@ export class Host {
     return this.node?.standing?.isLate ? 'late' : undefined
   }
 
-  /** The routes (dht/request-path/src/request/plan.ts) that requests have taken at this node, in all its incarnations. */
+  /**
+   * The routes (dht/request-path/src/request/plan.ts) that requests have taken at this node, in all
+   * its incarnations.
+   */
   get ways(): readonly Way[] {
     return [...this.#earlierWays, ...(this.node?.waysTaken ?? [])]
   }
@@ -168,7 +184,10 @@ export class Host {
     return this.#init.clock.steady(this.#init.agenda.now)
   }
 
-  /** The time that most nodes agree on, as far as this one knows. A real node's client counts lifetimes from it. */
+  /**
+   * The time that most nodes agree on, as far as this one knows. A real node's client counts
+   * lifetimes from it.
+   */
   get agreedTime(): Millis {
     const { agenda, clock } = this.#init
     return this.reading + (this.node?.clockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
@@ -243,7 +262,10 @@ export class Host {
     this.#init.trace.add(this.id, { type: 'left' })
   }
 
-  /** Gives the node its index in pieces, each after the last entry of the one before. The node may write between two pieces. */
+  /**
+   * Gives the node its index in pieces, each after the last entry of the one before. The node may
+   * write between two pieces.
+   */
   #readIndex(after?: IndexEntry): void {
     this.after(INDEX_MS, () => {
       const rest = this.disk.index
@@ -260,7 +282,8 @@ export class Host {
   crash(forGood = false): void {
     const { id, trace } = this.#init
     this.#earlierWays = this.ways
-    // The protocol levels of the peers survive, because a real node stores them within half a second of each change.
+    // The protocol levels of the peers survive, because a real node stores them within half a
+    // second of each change.
     this.disk.versions = this.node?.peers?.versions.stored ?? this.disk.versions
     this.node = undefined
     this.#deadline = undefined
@@ -423,12 +446,16 @@ export class Host {
       deadline: deadline.at,
       ...(next === undefined ? {} : { next })
     })
-    // A faulty node may name the same deadline again. Virtual time would then never advance, so the node is stalled.
+    // A faulty node may name the same deadline again. Virtual time would then never advance, so the
+    // node is stalled.
     if (next !== undefined && next <= now) this.stall(1_000)
   }
 }
 
-/** These inputs come from code that has the CPU already, such as the gateway or a synchronous read. So they do not queue for it again. */
+/**
+ * These inputs come from code that has the CPU already, such as the gateway or a synchronous read.
+ * So they do not queue for it again.
+ */
 const WITHIN_A_JOB: ReadonlySet<Input['type']> = new Set([
   'client.request',
   'client.gone',
@@ -441,6 +468,9 @@ const WITHIN_A_JOB: ReadonlySet<Input['type']> = new Set([
 /** How often a node checks whether its wall clock was set. */
 const CLOCK_LOOK_MS = 5_000
 
-/** Entries in one piece of the index, and how long it takes to read them. They are few, so that writes happen between two pieces. */
+/**
+ * Entries in one piece of the index, and how long it takes to read them. They are few, so that
+ * writes happen between two pieces.
+ */
 const INDEX_PIECE = 3
 const INDEX_MS = 5

@@ -1,5 +1,5 @@
-// The simulator's latency distribution: usually near the minimum, sometimes much longer. Only additions and multiplications are used, so
-// that every machine draws exactly the same numbers.
+// The simulator's latency distribution: usually near the minimum, sometimes much longer. Only
+// additions and multiplications are used, so that every machine draws exactly the same numbers.
 import type { Millis, Prng } from '@halley/model'
 
 export interface Latency {

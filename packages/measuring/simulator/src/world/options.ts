@@ -16,11 +16,17 @@ export interface WorldOptions {
   readonly presence: PresenceOptions
   /** How long a handler runs. */
   readonly handling: Latency
-  /** Whether messages are encoded and decoded on their way, as on a real network. This tests the codec, and costs time. */
+  /**
+   * Whether messages are encoded and decoded on their way, as on a real network. This tests the
+   * codec, and costs time.
+   */
   readonly bytes: boolean
 }
 
-/** The options of real nodes, but without probation, which would outlast most runs, and without measuring round trips, which costs time. */
+/**
+ * The options of real nodes, but without probation, which would outlast most runs, and without
+ * measuring round trips, which costs time.
+ */
 export const SIMULATED_DEFAULTS: NodeOptions = {
   ...NODE_DEFAULTS,
   probationMs: 0,
@@ -36,7 +42,10 @@ export interface WorldChanges extends Partial<Pick<WorldOptions, 'areAlike' | 'b
   readonly links?: Partial<LinksOptions>
   readonly disk?: Partial<DiskOptions>
   readonly overlay?: Partial<OverlayOptions>
-  /** How nodes notice that others are gone. By default, most connections break at once, as if a process had ended. */
+  /**
+   * How nodes notice that others are gone. By default, most connections break at once, as if a
+   * process had ended.
+   */
   readonly presence?: Partial<PresenceOptions>
 }
 

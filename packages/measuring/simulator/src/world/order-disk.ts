@@ -1,4 +1,5 @@
-// The part of a simulated disk that holds the Raft logs and states of ordered objects: a sorted map of what is durable.
+// The part of a simulated disk that holds the Raft logs and states of ordered objects: a sorted map
+// of what is durable.
 
 import type { OrderChange, OrderDisk } from '@halley/cores'
 import { SortedMap, type Span } from '@halley/model'
@@ -32,9 +33,13 @@ export class SimulatedOrderDisk implements OrderDisk {
       else this.#values.set(key, value)
   }
 
-  /** Damages one of the values. It becomes empty, which is how a value with a wrong checksum is read. */
+  /**
+   * Damages one of the values. It becomes empty, which is how a value with a wrong checksum is
+   * read.
+   */
   damage(which: number): void {
-    // The spare copy of the group set is left out: only a backup helps a lone node that has lost both.
+    // The spare copy of the group set is left out: only a backup helps a lone node that has lost
+    // both.
     const keys = this.#values.keys({}).filter((key) => key !== 'E')
     const key = keys[which % keys.length]
     if (key !== undefined) this.#values.set(key, new Uint8Array(0))

@@ -1,5 +1,6 @@
-// Simulates the world outside the cluster for the outboxes of ordered objects: the HTTP requests of webhooks, and the lookups of classes. On
-// a real node, the driver does this (packages/interfaces/library/src/driver/outbox.ts).
+// Simulates the world outside the cluster for the outboxes of ordered objects: the HTTP requests of
+// webhooks, and the lookups of classes. On a real node, the driver does this
+// (packages/interfaces/library/src/driver/outbox.ts).
 
 import type {
   ClassResult,
@@ -17,7 +18,10 @@ import type { Key, NodeId } from '@halley/model'
 export interface Outside {
   /** Plays the destination of a webhook. One that hangs never calls `done`. */
   post(node: NodeId, webhook: Webhook, done: (result: WebhookResult) => void): void
-  /** Plays the destination of a workflow's request, until the signal ends that. Default: the connection fails. */
+  /**
+   * Plays the destination of a workflow's request, until the signal ends that. Default: the
+   * connection fails.
+   */
   request?(
     node: NodeId,
     request: HttpRequest,

@@ -1,5 +1,6 @@
-// The code ("programs") of simulated objects, as plain functions that sandbox.ts runs. Each program has a few handlers, which exercise
-// something that a node could easily get wrong. An object's source only names its program:
+// The code ("programs") of simulated objects, as plain functions that sandbox.ts runs. Each program
+// has a few handlers, which exercise something that a node could easily get wrong. An object's
+// source only names its program:
 //
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
 
@@ -70,7 +71,9 @@ interface Result {
   readonly timers?: Timers
   readonly sends?: readonly Send[]
   readonly fails?: string
-  /** A call to the network. The handler waits for the answer, so the rest of the result is ignored. */
+  /**
+   * A call to the network. The handler waits for the answer, so the rest of the result is ignored.
+   */
   readonly asks?: Omit<HandlerCall, 'id'>
   /** Whether an operator has signed the code. */
   readonly signed?: boolean
@@ -108,7 +111,10 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
     onMerge: ({ siblings }) => ({ state: union(siblings) })
   },
-  /** A cart that counts in `runs` how often each call has changed it. `last` is the call that made the version. */
+  /**
+   * A cart that counts in `runs` how often each call has changed it. `last` is the call that made
+   * the version.
+   */
   ledger: {
     onPut: ({ state }) => ({ state: recordRun(state, texts(state.items)[0]) }),
     onUpdate: ({ state, incoming }) => ({
@@ -161,7 +167,9 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
         ? { asks: { type: 'put', key: `${key}'`, value: encodeValue(state) } }
         : { reply: state }
   },
-  /** Signed by an operator, so it may read and delete another object. That object does not exist. */
+  /**
+   * Signed by an operator, so it may read and delete another object. That object does not exist.
+   */
   reader: {
     ...REGISTER,
     onGet: ({ results: [found, gone], state }) => {
@@ -174,8 +182,9 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   },
   failing: { ...REGISTER, onGet: () => ({ fails: 'HANDLER_THREW' }) },
   /**
-   * A cart with two timers: one of the object (`beat`), and one of each replica (`pulse`). `ticks` and `local.ticks` hold the due times of
-   * the timer events that have run. Both timers stop after BEATS events of the object.
+   * A cart with two timers: one of the object (`beat`), and one of each replica (`pulse`). `ticks`
+   * and `local.ticks` hold the due times of the timer events that have run. Both timers stop after
+   * BEATS events of the object.
    */
   clock: {
     onPut: () => ({
@@ -201,8 +210,8 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     }
   },
   /**
-   * A cart with copies at other nodes. Its `selectReplicas` chooses the nodes after its homes. A get puts copies on further nodes, which
-   * the next choice drops again.
+   * A cart with copies at other nodes. Its `selectReplicas` chooses the nodes after its homes. A
+   * get puts copies on further nodes, which the next choice drops again.
    */
   spreader: {
     onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
@@ -247,7 +256,10 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       }
     })
   },
-  /** A cart that sets a timer when it is created. `own` has the names of the timers that no rival has set. */
+  /**
+   * A cart that sets a timer when it is created. `own` has the names of the timers that no rival
+   * has set.
+   */
   lease: {
     onPut: ({ state }) => {
       const own = texts(state.items)
@@ -262,7 +274,10 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       return { state: { ...union(siblings), own: [...new Set(own)].sort() } }
     }
   },
-  /** Notes how it changes its timers, its lifetime and its quorum. A deploy brings the second release. */
+  /**
+   * Notes how it changes its timers, its lifetime and its quorum. A deploy brings the second
+   * release.
+   */
   diary: diaryHandlers(1),
   'fixed-diary': diaryHandlers(2),
   /** Counts its ticks for ever. */
@@ -284,7 +299,10 @@ export type Program = keyof typeof PROGRAMS & string
 /** The password with which `veto` can be deleted. */
 export const PASSWORD = 'open'
 
-/** Programs that add what is put to what is there. A put discards others only if it resolves a conflict. */
+/**
+ * Programs that add what is put to what is there. A put discards others only if it resolves a
+ * conflict.
+ */
 export const COLLECTING: ReadonlySet<Program> = new Set([
   'set',
   'cart',
@@ -305,7 +323,10 @@ export const MERGING: ReadonlySet<Program> = new Set([
   'merging'
 ])
 
-/** Programs whose default timer ticks beside the clients, and whose state any update overwrites (check/bystanders.ts). */
+/**
+ * Programs whose default timer ticks beside the clients, and whose state any update overwrites
+ * (check/bystanders.ts).
+ */
 export const TICKING: ReadonlySet<Program> = new Set(['idle', 'busy', 'merging'])
 
 /** Programs whose onGet changes the object or its `local`, so that they cannot be watched. */
@@ -372,7 +393,9 @@ export function programOf(source: string): string {
   }
 }
 
-/** The result of a tick of a TICKING program. One in four fails, unless it is late, as its retry is. */
+/**
+ * The result of a tick of a TICKING program. One in four fails, unless it is late, as its retry is.
+ */
 function tickOf({ timer, now }: Event, result: Result): Result {
   const { name, due } = timer as Tick
   if (due >= LAST_TICK_AT) return { timers: [{ type: 'clear', name }] }

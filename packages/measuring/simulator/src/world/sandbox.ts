@@ -1,7 +1,9 @@
-// The simulator's stand-in for the sandbox. The code of an object is JSON that names one of the programs in programs.ts.
+// The simulator's stand-in for the sandbox. The code of an object is JSON that names one of the
+// programs in programs.ts.
 //
-// The simulator tests what a node does around a handler, not the JavaScript engine. So a program runs in no time, and the world then waits
-// as long as a handler would take. packages/measuring/testing puts the real sandbox in its place.
+// The simulator tests what a node does around a handler, not the JavaScript engine. So a program
+// runs in no time, and the world then waits as long as a handler would take.
+// packages/measuring/testing puts the real sandbox in its place.
 
 import { RowTransaction } from '@halley/class-model'
 import type { Effect } from '@halley/cores'
@@ -35,8 +37,8 @@ import {
 import type { EventBody, Trace } from './trace.ts'
 
 /**
- * Runs a handler for a node, or resumes one that waited for an answer. It passes the outcome to `yielded`, with those of as many invocations
- * `behind` it as it chooses to run in the same job.
+ * Runs a handler for a node, or resumes one that waited for an answer. It passes the outcome to
+ * `yielded`, with those of as many invocations `behind` it as it chooses to run in the same job.
  */
 export type Handle = (
   node: NodeId,
@@ -117,7 +119,10 @@ export class Sandbox {
   }
 }
 
-/** In the trace, the outcome of a handler that has not ended: it waits for an answer from the network. */
+/**
+ * In the trace, the outcome of a handler that has not ended: it waits for an answer from the
+ * network.
+ */
 export const WAITS = 'waits'
 
 function invoked(turn: number, { key, event, source }: Invocation, outcome: Outcome): EventBody {
@@ -162,7 +167,10 @@ export const handleAtOnce: Handle = (_, asked, yielded, behind) => {
   else yielded(outcome, runBehind(asked, outcome, behind))
 }
 
-/** Runs each later invocation of a batch on what the successful ones before it have left, as the real sandbox does. */
+/**
+ * Runs each later invocation of a batch on what the successful ones before it have left, as the
+ * real sandbox does.
+ */
 function runBehind(
   first: Invocation,
   ofFirst: LaterOutcome,
@@ -185,7 +193,8 @@ function runBehind(
   return outcomes.slice(1)
 }
 
-// A program that waited runs again from its beginning, with all answers so far. `chain`, the id of the waiting handler, encodes the earlier answers.
+// A program that waited runs again from its beginning, with all answers so far. `chain`, the id of
+// the waiting handler, encodes the earlier answers.
 function resumeProgram({ chain, results, invocation }: Resumption): Outcome {
   const before = decodeValue(Buffer.from(chain, 'base64')) as unknown as CallResult[]
   return runProgram(invocation, [...before, ...results])

@@ -2,7 +2,8 @@
 //
 //      12.402  n1  → n3 write#7 greeting {1f:1}[1f:1 "c2.4"]
 //
-// → and ← are messages, × a dropped one, ? and ! a client's request and its answer, and ■ a disk operation.
+// → and ← are messages, × a dropped one, ? and ! a client's request and its answer, and ■ a disk
+// operation.
 import { createHash } from 'node:crypto'
 import {
   type ClientRequest,

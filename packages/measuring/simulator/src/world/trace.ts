@@ -1,5 +1,5 @@
-// The trace: everything that happened in a simulated run, in order. The checkers know nothing else of the run. trace-text.ts writes it as
-// text.
+// The trace: everything that happened in a simulated run, in order. The checkers know nothing else
+// of the run. trace-text.ts writes it as text.
 import type {
   Actor,
   ClientRequest,
@@ -16,7 +16,10 @@ import type {
 } from '@halley/model'
 import type { ClockOptions } from './clock.ts'
 
-/** The work that a node has in flight, by its own report. `routes` are its clients' requests, `questions` its RPCs, and `turns` the events of objects. */
+/**
+ * The work that a node has in flight, by its own report. `routes` are its clients' requests,
+ * `questions` its RPCs, and `turns` the events of objects.
+ */
 export interface Load {
   readonly reads: number
   readonly writes: number
@@ -141,7 +144,10 @@ export type EventBody =
 /** Why a message was dropped, if it could not be decoded. The error follows. */
 export const MALFORMED = 'malformed: '
 
-/** Faults strike during `safety`, and are over from `healed` on. The later phases read all keys for the checkers (../run/run.ts). */
+/**
+ * Faults strike during `safety`, and are over from `healed` on. The later phases read all keys for
+ * the checkers (../run/run.ts).
+ */
 export type Phase =
   'safety' | 'healed' | 'full' | 'full look' | 'room' | 'reading' | 'last look' | 'end'
 
@@ -168,7 +174,10 @@ export class Trace {
     else this.#listener(event)
   }
 
-  /** From now on, passes the events to `listener` and does not keep them. This is for very long runs. */
+  /**
+   * From now on, passes the events to `listener` and does not keep them. This is for very long
+   * runs.
+   */
   listen(listener: (event: TraceEvent) => void): void {
     this.#listener = listener
   }

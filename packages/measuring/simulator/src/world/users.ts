@@ -1,5 +1,6 @@
-// Signs the requests of simulated users. A proof, the JWT with which a user signs a request, has the real format (dht/request-path/src/request/proofs.ts).
-// But a hash stands in for the signature: the simulator tests what the cores do with a proof, not the cryptography.
+// Signs the requests of simulated users. A proof, the JWT with which a user signs a request, has
+// the real format (dht/request-path/src/request/proofs.ts). But a hash stands in for the signature:
+// the simulator tests what the cores do with a proof, not the cryptography.
 
 import { proofOf, type Verdict, type Verifier } from '@halley/cores'
 import {

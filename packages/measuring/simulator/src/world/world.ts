@@ -1,14 +1,19 @@
-// The simulated world: machines, the network between them, the overlay, and a stand-in for the sandbox.
+// The simulated world: machines, the network between them, the overlay, and a stand-in for the
+// sandbox.
 //
-// A node's logic is a state machine that returns effects, such as "send this" or "store that". The world does for the nodes what
-// packages/interfaces/library/src/driver/driver.ts does on a real machine: it executes their effects, and returns the outcomes as inputs. Time is
-// virtual, and all randomness comes from one seed. The world does not judge: it writes a trace, which the checkers read.
+// A node's logic is a state machine that returns effects, such as "send this" or "store that". The
+// world does for the nodes what packages/interfaces/library/src/driver/driver.ts does on a real
+// machine: it executes their effects, and returns the outcomes as inputs. Time is virtual, and all
+// randomness comes from one seed. The world does not judge: it writes a trace, which the checkers
+// read.
 //
 //   agenda       the queue of future actions, which is the virtual time
-//   hosts        the machines. A host's `life` counts its starts, and an answer to an earlier life is dropped
+//   hosts        the machines. A host's `life` counts its starts, and an answer to an earlier life
+//                is dropped
 //   links        carry messages, and delay, lose or duplicate them
 //   overlay      runs the Kademlia lookups. `neighbours` tells a node which nodes are near it
-//   presence     tells nodes which peers are connected. `roles` tells them which of those store copies, and `votes` runs their vote on N, R and W
+//   presence     tells nodes which peers are connected. `roles` tells them which of those store
+//                copies, and `votes` runs their vote on N, R and W
 //   outside      answers the webhooks, HTTP requests and class lookups of ordered objects
 
 import {
@@ -71,7 +76,10 @@ export interface Handlers {
   readonly rejecting?: OnRejected | undefined
 }
 
-/** What a client may add to its request: who it is, if not the node itself, and how long it waits for a later reply. */
+/**
+ * What a client may add to its request: who it is, if not the node itself, and how long it waits
+ * for a later reply.
+ */
 export type RequestOptions = Partial<Pick<Input & { type: 'client.request' }, 'caller' | 'waitMs'>>
 
 /** A client that waits for the answer to one request. */
@@ -141,7 +149,10 @@ export class World {
   readonly #neighbours: Neighbours
   readonly #roles: Roles
   readonly #votes: Votes
-  /** Nodes that joined later, and have had no message about Raft groups from the cluster yet. Real ones would not know the cluster's id. */
+  /**
+   * Nodes that joined later, and have had no message about Raft groups from the cluster yet. Real
+   * ones would not know the cluster's id.
+   */
   readonly #strangers = new Set<NodeId>()
 
   constructor(
@@ -251,7 +262,8 @@ export class World {
   start(id: NodeId, contacts = this.overlay.contacts(id)): void {
     const host = this.host(id)
     if (host.isUp || host.gone || host.left) return
-    // As on a real machine, a node does not start if it has left the ring and holds no copies and no member of a group.
+    // As on a real machine, a node does not start if it has left the ring and holds no copies and
+    // no member of a group.
     const { membership, keys } = host.disk.state
     if (ringStatusOf(membership, id) === 'left' && keys + membersOn(host.disk.order) === 0)
       return host.leave()
@@ -273,7 +285,9 @@ export class World {
     this.#broken(id)
   }
 
-  /** Ends the node after it has closed its connections, so that its peers need no timeout to notice. */
+  /**
+   * Ends the node after it has closed its connections, so that its peers need no timeout to notice.
+   */
   close(id: NodeId, forGood: boolean): void {
     const peers = this.presence
       .peersOf(id)
@@ -283,7 +297,10 @@ export class World {
       if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
   }
 
-  /** The node closes as soon as its Raft groups can do without it, and keeps its disk. A paused node cannot ask them. */
+  /**
+   * The node closes as soon as its Raft groups can do without it, and keeps its disk. A paused node
+   * cannot ask them.
+   */
   stop(id: NodeId): void {
     const host = this.host(id)
     if (host.isStalled || host.node?.groups === undefined) this.close(id, false)
@@ -300,13 +317,19 @@ export class World {
     host.take({ type: 'placement.leave', forGood })
   }
 
-  /** The disk is lost with the node, unless its operator has asked for the departure and `left` copies could not be handed over. */
+  /**
+   * The disk is lost with the node, unless its operator has asked for the departure and `left`
+   * copies could not be handed over.
+   */
   #handedOver(host: Host, left: number): void {
     if (host.notHandedOver !== undefined) host.notHandedOver = left
     this.agenda.after(CLOSING_MS, () => this.close(host.id, !host.notHandedOver))
   }
 
-  /** An operator asks the node `asked` to remove `member` from the ring. Nothing happens if `asked` is down. */
+  /**
+   * An operator asks the node `asked` to remove `member` from the ring. Nothing happens if `asked`
+   * is down.
+   */
   leave(asked: NodeId, member: NodeId): void {
     this.hosts.get(asked)?.take({ type: 'membership.leave', id: 0, member })
   }
@@ -322,8 +345,8 @@ export class World {
   }
 
   /**
-   * A client waits at a node for a state of an object that it has not seen. Returns the client's number there, or undefined if the node is
-   * down.
+   * A client waits at a node for a state of an object that it has not seen. Returns the client's
+   * number there, or undefined if the node is down.
    */
   watch(
     node: NodeId,
@@ -371,7 +394,10 @@ export class World {
     else operator.broken?.()
   }
 
-  /** Asks a node for the state of all groups, and lets time pass until it has answered, for at most `ms`. */
+  /**
+   * Asks a node for the state of all groups, and lets time pass until it has answered, for at most
+   * `ms`.
+   */
   survey(node: NodeId, ms: Millis): readonly GroupView[] | undefined {
     let groups: readonly GroupView[] | undefined
     const told = (report: Report): void => {
@@ -508,7 +534,10 @@ export class World {
     }
   }
 
-  /** What a node knows about who creates the Raft groups: the first node, which generated the cluster's id. It forgets that if its disk is replaced. */
+  /**
+   * What a node knows about who creates the Raft groups: the first node, which generated the
+   * cluster's id. It forgets that if its disk is replaced.
+   */
   #creationFactsAt(id: NodeId): CreationFacts {
     if (this.#strangers.has(id)) return { isAlone: true }
     const [first] = this.hosts.keys()
@@ -516,7 +545,10 @@ export class World {
     return { creator, isAlone: this.hosts.size === 1 }
   }
 
-  /** Whether the node knows the cluster's id. If only `#strangers` are left, they agree on an id of their own. */
+  /**
+   * Whether the node knows the cluster's id. If only `#strangers` are left, they agree on an id of
+   * their own.
+   */
   #hasClusterId(id: NodeId): boolean {
     const isMember = ({ id, gone }: Host): boolean => !gone && !this.#strangers.has(id)
     return !this.#strangers.has(id) || ![...this.hosts.values()].some(isMember)
@@ -528,7 +560,10 @@ export class World {
     this.#operators.broken(node)
   }
 
-  /** The node has left the ring. Its process ends a moment later, so that the operator still gets an answer. */
+  /**
+   * The node has left the ring. Its process ends a moment later, so that the operator still gets an
+   * answer.
+   */
   #retire(host: Host): void {
     host.after(RETIRING_MS, () => {
       if (!host.isUp) return
@@ -595,7 +630,10 @@ export class World {
 /** How long a disk takes to read one page of an index. */
 const LISTING_MS = 1
 
-/** How long a node that has handed over lets its last messages travel. A real connection delivers them before it closes. */
+/**
+ * How long a node that has handed over lets its last messages travel. A real connection delivers
+ * them before it closes.
+ */
 const CLOSING_MS = 300
 
 /** How long a node that has left the ring stays up. */
@@ -662,7 +700,10 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
     return this.#open.get(node)?.get(id)
   }
 
-  /** The node answers. The client takes the first answer only. A second one is in the trace, where a checker finds it. */
+  /**
+   * The node answers. The client takes the first answer only. A second one is in the trace, where a
+   * checker finds it.
+   */
   take(node: NodeId, id: number): Client | undefined {
     const caller = this.get(node, id)
     this.#open.get(node)?.delete(id)

@@ -1,5 +1,6 @@
-// A seeded world for the lease on the catalog: nodes serve calls and deploy, while they are cut off, paused, suspended and restarted, and
-// their clocks drift and jump. The catalog itself is a linearizable counter here; the worlds of `--ordered` check that Raft provides one.
+// A seeded world for the lease on the catalog: nodes serve calls and deploy, while they are cut
+// off, paused, suspended and restarted, and their clocks drift and jump. The catalog itself is a
+// linearizable counter here; the worlds of `--ordered` check that Raft provides one.
 import type { Lease, LeaseEffect, LeaseInit, LeaseTime, Spreading } from '@halley/class-model'
 import { createPrng, type Millis, type Prng } from '@halley/model'
 import { Agenda } from '../../src/world/agenda.ts'
@@ -16,10 +17,14 @@ const FAULTS_MS = 90_000
 const QUIET_MS = 40_000
 const NO_MAJORITY = { code: 'NO_MAJORITY', message: 'no leader' } as const
 
-/** A check of this length counts as slow. The lease's grace is a little longer, by any node's clock. */
+/**
+ * A check of this length counts as slow. The lease's grace is a little longer, by any node's clock.
+ */
 const SLOW_MS = 950
 
-/** A little longer than the lease. A node that was paused for this long may have missed a deploy. */
+/**
+ * A little longer than the lease. A node that was paused for this long may have missed a deploy.
+ */
 const LONG_PAUSE_MS = 3_100
 
 interface Call {
@@ -75,7 +80,10 @@ class Host {
   readonly #deploys = new Set<Spreading>()
   #cutUntil = 0
   #pausedUntil = 0
-  /** What the checker knows of this node's checks: when those in flight began, and how the last one ended. */
+  /**
+   * What the checker knows of this node's checks: when those in flight began, and how the last one
+   * ended.
+   */
   readonly #checks = new Set<{ readonly at: Millis }>()
   #wasTroubled = false
   #isOnlyCatalogLost = false
@@ -129,7 +137,8 @@ class Host {
     else if (fault === 'lie') this.#lease.heard(2 ** 40, 'stranger', this.#now())
     else if (fault === 'restart') this.#start()
     else if (fault === 'pause') this.#pausedUntil = agenda.now + ms
-    // A lease needs one clock that counts the time, so a node's wall clock jumps only if its machine is never suspended.
+    // A lease needs one clock that counts the time, so a node's wall clock jumps only if its
+    // machine is never suspended.
     else if (fault === 'clock' && this.#rate < 1) {
       this.#offsets.wall += prng.pick([-ms, ms])
       // Only a node that misses renewals depends on its clocks.
@@ -234,7 +243,10 @@ class Host {
     }
   }
 
-  /** The checker: a call uses every deploy that had returned when it began, but for the two exceptions that the lease documents. */
+  /**
+   * The checker: a call uses every deploy that had returned when it began, but for the two
+   * exceptions that the lease documents.
+   */
   #serve({ isOrdered, promised }: Call): void {
     const world = this.#world
     const isSlow = this.#checks.values().some(({ at }) => world.agenda.now - at >= SLOW_MS)

@@ -1,5 +1,5 @@
-// Finds a run of the simulator that catches each planted fault. The faulty source is loaded in a thread (worker.ts), so that no other test
-// meets it.
+// Finds a run of the simulator that catches each planted fault. The faulty source is loaded in a
+// thread (worker.ts), so that no other test meets it.
 import { on } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import type { Violation } from '../../src/check/story.ts'
@@ -22,7 +22,10 @@ export interface Verdict {
   readonly violation: Violation
 }
 
-/** Returns the faults that survive. `say` is told what has caught each of the others, and what to record if the table names another run. */
+/**
+ * Returns the faults that survive. `say` is told what has caught each of the others, and what to
+ * record if the table names another run.
+ */
 export async function survivorsOf(
   faults: readonly Mutation[],
   say: (line: string) => void,

@@ -1,5 +1,6 @@
-// Plants many faults into the source that this thread loads, each behind a switch ("mutant schemata"). The simulator is then loaded and
-// compiled once for all faults, which costs more than the run that catches one.
+// Plants many faults into the source that this thread loads, each behind a switch ("mutant
+// schemata"). The simulator is then loaded and compiled once for all faults, which costs more than
+// the run that catches one.
 //
 // The innermost function around a fault begins with a faulty copy of its own body:
 //

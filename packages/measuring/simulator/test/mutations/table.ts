@@ -1,11 +1,13 @@
-// Faults that are planted into the packages under test. Each replaces one piece of their source. The simulator has to catch every fault
-// within 1,000 seeds.
+// Faults that are planted into the packages under test. Each replaces one piece of their source.
+// The simulator has to catch every fault within 1,000 seeds.
 import type { Way } from '@halley/cores'
 
 export interface Mutation {
   /** The way of a request that the fault lies on, if it lies on only one. */
   readonly way?: Way
-  /** What the seeds begin with. Default: `o` for a fault in the package `order`, otherwise nothing. */
+  /**
+   * What the seeds begin with. Default: `o` for a fault in the package `order`, otherwise nothing.
+   */
   readonly family?: 'd' | 'o' | 'x'
   /** What the node does wrong. */
   readonly what: string
@@ -14,11 +16,16 @@ export interface Mutation {
   /** The text that is replaced. It is in the file exactly once, inside the body of a function. */
   readonly find: string
   readonly replace: string
-  /** A run that catches the fault, which is tried first. The search for another can take minutes. */
+  /**
+   * A run that catches the fault, which is tried first. The search for another can take minutes.
+   */
   readonly caughtBy?: Run
 }
 
-/** A seed, or the name of a plan in ../../seeds or of a world in ../open-worlds.ts. Most plans are cheaper, and a change of the product seldom moves them. */
+/**
+ * A seed, or the name of a plan in ../../seeds or of a world in ../open-worlds.ts. Most plans are
+ * cheaper, and a change of the product seldom moves them.
+ */
 export type Run = number | string
 
 /** What the seeds begin with that may catch the fault. */
@@ -1047,7 +1054,9 @@ const LEASES: readonly Mutation[] = [
   }
 ]
 
-/** The textbook faults. Each also fails a test of packages/ordered/order (../raft-faults.test.ts). */
+/**
+ * The textbook faults. Each also fails a test of packages/ordered/order (../raft-faults.test.ts).
+ */
 export const RAFT: readonly Mutation[] = [
   {
     what: 'votes for a shorter log',

@@ -1,4 +1,5 @@
-// The thread of a search (search.ts). It loads the simulator with all faults of the table, and switches on those that it tries.
+// The thread of a search (search.ts). It loads the simulator with all faults of the table, and
+// switches on those that it tries.
 import { AssertionError } from 'node:assert'
 import { readdirSync, readFileSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
@@ -35,7 +36,10 @@ for (const [family, faults] of Map.groupBy(uncaught, (index) => familyOf(MUTATIO
   }
 }
 
-/** Most runs catch none of the faults, and one run with all of them shows that. Otherwise each half is tried, down to single faults. */
+/**
+ * Most runs catch none of the faults, and one run with all of them shows that. Otherwise each half
+ * is tried, down to single faults.
+ */
 function tryTogether(faults: readonly number[], family: string, run: Run): void {
   const violation = firstViolation(faults, family, run)
   if (violation === undefined) return
@@ -64,7 +68,8 @@ function firstViolation(
     if (run in OPEN_WORLDS) return void OPEN_WORLDS[run]?.()
     return runPlan(typeof run === 'number' ? planOf(family + run, {}) : planIn(run)).violations[0]
   } catch (error) {
-    // A scripted world throws at a broken promise, and the simulated disk at what the real one could not store.
+    // A scripted world throws at a broken promise, and the simulated disk at what the real one
+    // could not store.
     if (faults.length === 0) throw error
     return { check: error instanceof AssertionError ? 'promise' : 'threw', message: String(error) }
   }

@@ -1,4 +1,5 @@
-// Gives a trial what a node does for crdt fields (packages/dht/objects/src/events/crdt.ts): it converts and checks their values, and merges them.
+// Gives a trial what a node does for crdt fields (packages/dht/objects/src/events/crdt.ts): it
+// converts and checks their values, and merges them.
 import {
   areSameBytes,
   CRDT_MARK,
@@ -30,7 +31,10 @@ export function declarationOf({ outcome }: Ended): RecordDeclaration | undefined
   return isDeclaration(action?.declaration) ? action.declaration : undefined
 }
 
-/** The result as a node would have it, and without what the sandbox tells only the node. @param loaded the declaration that loading the code has given */
+/**
+ * The result as a node would have it, and without what the sandbox tells only the node.
+ * @param loaded the declaration that loading the code has given
+ */
 export function withCheckedFields(ended: Ended, loaded: RecordDeclaration | undefined): Ended {
   const { outcome } = ended
   if (!outcome.ok || !outcome.handlers.includes(CRDT_MARK)) return ended
@@ -63,7 +67,11 @@ export function orRefused<Result>({ outcome }: Ended, task: () => Result): Resul
   }
 }
 
-/** The versions in the forms of their types, and their merge, if each has changed `initial` at another node, one after the other. @throws ModelError */
+/**
+ * The versions in the forms of their types, and their merge, if each has changed `initial` at
+ * another node, one after the other.
+ * @throws ModelError
+ */
 export function mergeFields(
   declaration: RecordDeclaration,
   initial: PlainObject,
@@ -84,7 +92,10 @@ export function mergeFields(
   }
 }
 
-/** The same without crdt fields, where the state is one value. An onMerge begins with the latest version. */
+/**
+ * The same without crdt fields, where the state is one value. An onMerge begins with the latest
+ * version.
+ */
 export function mergeValues(
   initial: PlainObject,
   versions: readonly PlainObject[],

@@ -1,5 +1,6 @@
-// A stub network for a trial, which runs one event without a node (run-event.ts). It answers a handler's network calls as a single node would. Calls are
-// validated as at a real node (objects/calls.ts). Other keys are empty until the handler puts something there.
+// A stub network for a trial, which runs one event without a node (run-event.ts). It answers a
+// handler's network calls as a single node would. Calls are validated as at a real node
+// (objects/calls.ts). Other keys are empty until the handler puts something there.
 import { defined, type Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
 import type {

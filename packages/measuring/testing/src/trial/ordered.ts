@@ -1,5 +1,5 @@
-// Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a node would, with the same messages
-// (dht/objects/src/events/ordered.ts).
+// Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a
+// node would, with the same messages (dht/objects/src/events/ordered.ts).
 
 import {
   decodedRow,
@@ -86,7 +86,10 @@ export async function runOrdered(
   }
 }
 
-/** Fails a trial whose messages or webhooks a node would refuse. Their destinations are not checked, because a trial knows none. */
+/**
+ * Fails a trial whose messages or webhooks a node would refuse. Their destinations are not checked,
+ * because a trial knows none.
+ */
 export function checkSends(ended: Ended, isOrdered: boolean): Ended {
   const { outcome } = ended
   try {
@@ -100,7 +103,8 @@ export function checkSends(ended: Ended, isOrdered: boolean): Ended {
 }
 
 export function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {
-  // This is one of the node's error codes, not the sandbox's. That is safe, because callers only print it.
+  // This is one of the node's error codes, not the sandbox's. That is safe, because callers only
+  // print it.
   return {
     outcome: { ok: false, error: { code: code as Failed['error']['code'], message }, usage },
     calls: []

@@ -1,5 +1,7 @@
-// Replays the journal of a workflow's run against its code, without a node, for `halley run replay`. The nodes' own runtime feeds the entries to the
-// workflow one at a time, and compares its steps with the recorded ones (sandbox/src/guest/workflows/replay.js). Nothing is sent.
+// Replays the journal of a workflow's run against its code, without a node, for
+// `halley run replay`. The nodes' own runtime feeds the entries to the workflow one at a time, and
+// compares its steps with the recorded ones (sandbox/src/guest/workflows/replay.js). Nothing is
+// sent.
 import {
   decodeValue,
   encodeValue,
@@ -20,9 +22,15 @@ type Step = JournalEntry['began'][number]
 export interface Replayed {
   readonly entry: JournalEntry
   readonly logs: readonly string[]
-  /** The code has thrown, or differs from the journal (`thrown` is REPLAY_DIFFERS). No further entry follows. */
+  /**
+   * The code has thrown, or differs from the journal (`thrown` is REPLAY_DIFFERS). No further entry
+   * follows.
+   */
   readonly failed?: Failed
-  /** Steps that the journal lacks. The code may begin these where the run has failed, or has not arrived yet. */
+  /**
+   * Steps that the journal lacks. The code may begin these where the run has failed, or has not
+   * arrived yet.
+   */
   readonly added: readonly Step[]
   /** Present once the function has ended. */
   readonly end?: { readonly state: 'completed' | 'cancelled'; readonly result?: Value }

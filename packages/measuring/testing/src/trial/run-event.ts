@@ -1,7 +1,8 @@
-// Runs a trial: one event of an object, without a node, for `halley try` and for the console, in the same sandbox and with the same limits
-// that a node uses.
+// Runs a trial: one event of an object, without a node, for `halley try` and for the console, in
+// the same sandbox and with the same limits that a node uses.
 //
-// First the module is loaded, and the given state overrides its initial data, as in a put with code and value. Then the handler runs.
+// First the module is loaded, and the given state overrides its initial data, as in a put with code
+// and value. Then the handler runs.
 
 import type { Warning } from '@halley/aso/lint'
 import { wallMs } from '@halley/clock'
@@ -78,17 +79,27 @@ export interface Trial {
   readonly incoming?: Value
   /** For an upgrade: the state that the object had with its former code. */
   readonly previous?: Value
-  /** For a merge: the properties in which each version differs from the initial state. The latest version is the last. */
+  /**
+   * For a merge: the properties in which each version differs from the initial state. The latest
+   * version is the last.
+   */
   readonly siblings?: readonly PlainObject[]
   /** Whether the object may address other keys, as if an operator had signed its code. */
   readonly signed?: boolean
-  /** Whether the object is ordered. What an ordered object cannot do fails with ORDERED_UNSUPPORTED, as at a node. */
+  /**
+   * Whether the object is ordered. What an ordered object cannot do fails with ORDERED_UNSUPPORTED,
+   * as at a node.
+   */
   readonly ordered?: boolean
-  /** Whether an operator has deployed the code. The sandbox then needs the options TRIAL_SANDBOX. */
+  /**
+   * Whether an operator has deployed the code. The sandbox then needs the options TRIAL_SANDBOX.
+   */
   readonly deployed?: boolean
 }
 
-/** Handlers run in the caller's thread, because starting a worker takes longer than most handlers. */
+/**
+ * Handlers run in the caller's thread, because starting a worker takes longer than most handlers.
+ */
 export const TRIAL_SANDBOX = {
   workers: 0,
   deployedLimits: deployedSandboxLimits(HIGHEST_OBJECT_LIMITS)
@@ -185,7 +196,10 @@ export function timerWarnings({ actions }: Finished): Warning[] {
     : [{ message: `a node refuses this with ${failure.code}: ${failure.message}` }]
 }
 
-/** Lints the code. The parser is loaded only here, so that commands which do not need it start faster. */
+/**
+ * Lints the code. The parser is loaded only here, so that commands which do not need it start
+ * faster.
+ */
 export async function warningsAbout(
   code: string,
   { handlers }: Finished,

@@ -1,4 +1,5 @@
-// What the types of an object cannot merge is a conflict: its undeclared state, and some upgrades. A restore is a new write.
+// What the types of an object cannot merge is a conflict: its undeclared state, and some upgrades.
+// A restore is a new write.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { TestNode } from '../../src/index.ts'

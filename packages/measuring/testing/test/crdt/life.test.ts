@@ -1,4 +1,5 @@
-// An object with crdt fields through its life: creation, readers, deploys, exports, restarts, rivals, and classes.
+// An object with crdt fields through its life: creation, readers, deploys, exports, restarts,
+// rivals, and classes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classCode } from '../../../../../test/support/class-code.ts'

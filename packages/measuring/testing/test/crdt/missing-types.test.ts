@@ -1,4 +1,5 @@
-// In a declared record, a number or a collection needs a type. Only new code is refused for lacking one.
+// In a declared record, a number or a collection needs a type. Only new code is refused for lacking
+// one.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classCode } from '../../../../../test/support/class-code.ts'

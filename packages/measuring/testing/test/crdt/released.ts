@@ -12,7 +12,10 @@ interface Recording {
     'default' | 'own' | 'inherited' | 'untyped' | 'board' | 'laterBoard',
     { readonly source: string; readonly code: string }
   >
-  /** The catalog and its sources, with `board` and `laterBoard` as the versions of the class `board`. */
+  /**
+   * The catalog and its sources, with `board` and `laterBoard` as the versions of the class
+   * `board`.
+   */
   readonly ordered: Exported
   /** The instance `board/one`, in the first version and with one vote. */
   readonly plain: Exported

@@ -1,4 +1,5 @@
-// An object with crdt fields on two nodes (../two-sides.ts). A put names one of its actions, which are statements that a test writes.
+// An object with crdt fields on two nodes (../two-sides.ts). A put names one of its actions, which
+// are statements that a test writes.
 import type { TestNetworkOptions, TestNode } from '../../src/index.ts'
 import { twoSides } from '../two-sides.ts'
 

@@ -127,7 +127,8 @@ const CASES: Record<
     'this.x.clear(); this.x.set("a", 10)',
     new Map([['a', 11]])
   ],
-  // The left side has counted the first three, so these two cases are the two results of Riak's anomaly.
+  // The left side has counted the first three, so these two cases are the two results of Riak's
+  // anomaly.
   'a removal undoes only the counts that it has seen': [
     CART,
     'this.x.set("a", 3)',

@@ -1,10 +1,15 @@
-// If operations give the same result in every order on one node, they give that result when they cross in a partition, also after all timers have run.
-// The test has no model of how versions merge: every result that it expects is one that a single node has given. There are two exceptions.
+// If operations give the same result in every order on one node, they give that result when they
+// cross in a partition, also after all timers have run. The test has no model of how versions
+// merge: every result that it expects is one that a single node has given. There are two
+// exceptions.
 //
-//   1. Without an onMerge, two changed states get the longer lifetime. Unless they have crdt fields, they are siblings. An upgrade is no change.
-//   2. A client's write survives a concurrent deletion. The object is then exactly what the writer's side has made of it, with the deploys of both sides.
+//   1. Without an onMerge, two changed states get the longer lifetime. Unless they have crdt
+//      fields, they are siblings. An upgrade is no change.
+//   2. A client's write survives a concurrent deletion. The object is then exactly what the
+//      writer's side has made of it, with the deploys of both sides.
 //
-// To run one variant: node --test --test-name-pattern 'an object with onMerge, with an owner, open, in one way' FILE
+// To run one variant: node --test --test-name-pattern 'an object with onMerge, with an owner, open,
+// in one way' FILE
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
@@ -14,7 +19,10 @@ import { MOMENTS, type Moment, type Played, play, SIDES, type Step } from './pla
 import { crossingsOf, deletionsAfterDeploys, groupsOf, ordersOf, stepsAt } from './scripts.ts'
 import { hasOnMerge, type Observation, UNANSWERED, type Variant } from './subjects.ts'
 
-/** A fault in the test's objects could make all orders disagree, so each extent has to compare a minimum of crossings. */
+/**
+ * A fault in the test's objects could make all orders disagree, so each extent has to compare a
+ * minimum of crossings.
+ */
 const EXTENTS = [
   { title: 'in one way', isSample: true, leastPairs: 90, leastTriples: 8 },
   { title: 'in all ways [release]', isSample: false, leastPairs: 450, leastTriples: 30 }
@@ -126,7 +134,8 @@ async function onOneNode(
 }
 
 function commute(steps: readonly Step[], alone: Alone): boolean {
-  // The former owner's deploy succeeds before the object changes hands, and is refused after it. Those are different results, even if the object ends up the same.
+  // The former owner's deploy succeeds before the object changes hands, and is refused after it.
+  // Those are different results, even if the object ends up the same.
   const names = steps.map(({ operation }) => operation.name)
   const changesHands = names.includes('transfer') || names.includes('give-up')
   if (changesHands && (names.includes('deploy') || names.includes('reshape'))) return false
@@ -138,12 +147,18 @@ function commute(steps: readonly Step[], alone: Alone): boolean {
   return agree(steps) && (!crosses || agree(survivors))
 }
 
-/** False if a side would refuse a step because of its own earlier one, such as an update after a deletion. */
+/**
+ * False if a side would refuse a step because of its own earlier one, such as an update after a
+ * deletion.
+ */
 function areAccepted(steps: readonly Step[], alone: Alone): boolean {
   return SIDES.every((side) => alone(stepsAt(side, steps)).refusals.length === 0)
 }
 
-/** The upgrade moves a crdt field, so the sides may conflict. ../crdt/exactness.test.ts tests when they do. */
+/**
+ * The upgrade moves a crdt field, so the sides may conflict. ../crdt/exactness.test.ts tests when
+ * they do.
+ */
 function mayBeInexact(variant: Variant, steps: readonly Step[], alone: Alone): boolean {
   const reshapes = steps.some(({ operation }) => operation.name === 'reshape')
   return (
@@ -151,7 +166,10 @@ function mayBeInexact(variant: Variant, steps: readonly Step[], alone: Alone): b
   )
 }
 
-/** The steps were concurrent if each side has acknowledged its own, and shows their result and nothing else. */
+/**
+ * The steps were concurrent if each side has acknowledged its own, and shows their result and
+ * nothing else.
+ */
 function faultWhileApart({ steps, refusals, seen }: Played, alone: Alone): string | undefined {
   if (refusals.length > 0) return refusals.join(', ')
   for (const side of SIDES) {
@@ -229,7 +247,10 @@ function withoutOnMerge(
   return { ...serial, expiry, ...siblings }
 }
 
-/** The second exception: the steps of the side on which a client wrote, while only the other side deleted. */
+/**
+ * The second exception: the steps of the side on which a client wrote, while only the other side
+ * deleted.
+ */
 function survivorsOf(steps: readonly Step[]): readonly Step[] | undefined {
   const has = (some: readonly Step[], kind: string): boolean =>
     some.some(({ operation }) => operation.kind === kind)

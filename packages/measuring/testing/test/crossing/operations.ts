@@ -1,4 +1,5 @@
-// The operations that cross. Each says only how it is carried out: what it should do is learnt by running it on one node.
+// The operations that cross. Each says only how it is carried out: what it should do is learnt by
+// running it on one node.
 import {
   asOwner,
   type Change,
@@ -17,11 +18,17 @@ type Send = (subject: Subject, tag: string) => Promise<unknown>
 export type Operation = {
   readonly name: string
   readonly isDeploy?: true
-  /** Only the near side has the node that created the object, and the majority that the deploy of a class needs. */
+  /**
+   * Only the near side has the node that created the object, and the majority that the deploy of a
+   * class needs.
+   */
   readonly isNearOnly?: true
 } & (
   | { readonly kind: 'write' | 'delete'; readonly send: Send }
-  /** A timer falls due on both sides. Its tick changes the object on one side or on both, and may set a timer for `next`. */
+  /**
+   * A timer falls due on both sides. Its tick changes the object on one side or on both, and may
+   * set a timer for `next`.
+   */
   | { readonly kind: 'tick'; readonly isOnBothSides: boolean; readonly next?: number }
   | { readonly kind: 'class deploy'; readonly release: Release }
 )

@@ -1,4 +1,5 @@
-// Plays many scripts at once in one network, each on an object of its own, and records what users observe. A script has up to three steps.
+// Plays many scripts at once in one network, each on an object of its own, and records what users
+// observe. A script has up to three steps.
 //
 //   second   0        20          40, 70, 100   130           160      420      840
 //            create   partition   the steps     look, heal    look     look     look
@@ -27,7 +28,10 @@ export interface Step {
 
 export interface Script {
   readonly steps: readonly Step[]
-  /** Nobody reads the object between the healing and its timers, because a read may repair what a timer would have got wrong. */
+  /**
+   * Nobody reads the object between the healing and its timers, because a read may repair what a
+   * timer would have got wrong.
+   */
   readonly isUnread?: boolean
 }
 
@@ -55,7 +59,10 @@ export interface Played extends Script {
 type Setting = 'one node' | 'partition'
 type Sides = Readonly<Record<Side, readonly TestNode[]>>
 
-/** The first two nodes are the near side. Each side has a home of every key, and a class needs a majority for its deploys. */
+/**
+ * The first two nodes are the near side. Each side has a home of every key, and a class needs a
+ * majority for its deploys.
+ */
 function sizeOf({ isClass }: Variant, setting: Setting): TestNetworkOptions {
   if (setting === 'one node') return { nodes: 1, n: 1, r: 1, w: 1 }
   return isClass ? { nodes: 3, r: 1, w: 1 } : { nodes: 4 }
@@ -128,7 +135,10 @@ export async function play(
   return all
 }
 
-/** A deploy concerns all instances, so scripts share a class only if they deploy the same release at the same time. */
+/**
+ * A deploy concerns all instances, so scripts share a class only if they deploy the same release at
+ * the same time.
+ */
 function classOf({ steps }: Script): string {
   const deploys = steps.flatMap(({ operation }, at) =>
     operation.kind === 'class deploy' ? `${operation.name}-${at}` : []
@@ -136,7 +146,10 @@ function classOf({ steps }: Script): string {
   return ['subjects', ...deploys].join('-')
 }
 
-/** The timers with which the object is created. Each tick of the script has one, which is due at the time of its step. */
+/**
+ * The timers with which the object is created. Each tick of the script has one, which is due at the
+ * time of its step.
+ */
 function timersOf({ steps }: Script, sides: Sides): Record<string, number> {
   const timers: Record<string, number> = { ...FIRST_TIMERS }
   for (const [at, { operation, tag, side }] of steps.entries()) {

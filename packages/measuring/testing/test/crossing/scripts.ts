@@ -1,4 +1,5 @@
-// Chooses the operations that cross: every pair, and a sample of triples. It also lists their orders in time, and their assignments to the sides.
+// Chooses the operations that cross: every pair, and a sample of triples. It also lists their
+// orders in time, and their assignments to the sides.
 import type { Prng } from '@halley/model'
 import type { Operation } from './operations.ts'
 import { type Script, SIDES, type Side, type Step } from './play.ts'
@@ -25,7 +26,10 @@ export function groupsOf(operations: readonly Operation[], prng: Prng): Steps[] 
   )
 }
 
-/** One side deploys and then deletes, while the other does something else. A sample of triples would rarely have these. */
+/**
+ * One side deploys and then deletes, while the other does something else. A sample of triples would
+ * rarely have these.
+ */
 export function deletionsAfterDeploys(operations: readonly Operation[]): Script[] {
   const stepOf = (operation: Operation, side: Side): Step => ({
     operation,
@@ -59,7 +63,10 @@ function assignmentsOf([first, ...rest]: Steps): Steps[] {
   )
 }
 
-/** All ways in which a pair can cross, or some of those of a triple. One further script leaves the object unread. */
+/**
+ * All ways in which a pair can cross, or some of those of a triple. One further script leaves the
+ * object unread.
+ */
 export function crossingsOf(group: Steps, prng: Prng): Script[] {
   const usesBothSides = (steps: Steps): boolean => new Set(steps.map(({ side }) => side)).size === 2
   const all = ordersOf(group).flatMap(assignmentsOf).filter(usesBothSides)

@@ -1,9 +1,12 @@
-// The object on which operations cross, as a single object and as an instance of a class, and what a user can observe of it.
+// The object on which operations cross, as a single object and as an instance of a class, and what
+// a user can observe of it.
 //
-// Its state is a set of marks and its `replication`, so its onMerge loses nothing. It has three releases. The second differs from the first only in its
-// answer, and the third has an onUpgrade that moves the marks to another field.
+// Its state is a set of marks and its `replication`, so its onMerge loses nothing. It has three
+// releases. The second differs from the first only in its answer, and the third has an onUpgrade
+// that moves the marks to another field.
 //
-// In a variant with jobs, the timer `next` and the lifetime follow from the marks: each opens or closes a job.
+// In a variant with jobs, the timer `next` and the lifetime follow from the marks: each opens or
+// closes a job.
 import { createOperatorKey, HalleyError } from 'halley'
 import { classCode } from '../../../../../test/support/class-code.ts'
 import type { TestNode } from '../../src/index.ts'
@@ -27,10 +30,16 @@ export type Release = 1 | 2 | 3
 /** What the clocks show when a network starts. All other times are seconds since then. */
 export const START = Date.UTC(2030, 0, 1)
 
-/** A lifetime counts from its operation, whose time depends on the order. So expiries are rounded down to this many seconds. */
+/**
+ * A lifetime counts from its operation, whose time depends on the order. So expiries are rounded
+ * down to this many seconds.
+ */
 const LIFETIME_STEP = 180
 
-/** When each job is due. `soon` runs during the partition, and `last` keeps the object alive beyond the last look. */
+/**
+ * When each job is due. `soon` runs during the partition, and `last` keeps the object alive beyond
+ * the last look.
+ */
 const JOBS = { soon: 105, early: 240, first: 300, late: 360, last: 870 }
 
 export const OWNER = createOperatorKey()
@@ -58,7 +67,10 @@ interface Instance {
   answer(): Answer
 }
 
-/** The name of a timer whose tick adds a mark if it runs at one of these nodes. With `next`, it also sets a timer for that time. */
+/**
+ * The name of a timer whose tick adds a mark if it runs at one of these nodes. With `next`, it also
+ * sets a timer for that time.
+ */
 export function tickName(mark: string, nodes: readonly TestNode[], next?: number): string {
   return [mark, nodes.map(({ id }) => id).join(), next].join('/')
 }
@@ -200,7 +212,10 @@ export function changeByGet(subject: Subject, change: Change): Promise<unknown> 
   return subject.node.get(subject.key, { payload: change })
 }
 
-/** What a get and `inspect` show. `state` has an item for each sibling, and the other parts one for each distinct value. All are empty without an object. */
+/**
+ * What a get and `inspect` show. `state` has an item for each sibling, and the other parts one for
+ * each distinct value. All are empty without an object.
+ */
 export type Observation = Readonly<Record<keyof typeof ABSENT, readonly string[]>>
 
 const ABSENT = { state: [], code: [], owner: [], timers: [], alarms: [], expiry: [], copies: [] }

@@ -1,4 +1,5 @@
-// A counter that reads other counters, for faults.ts. Each number belongs to the call that has drawn it.
+// A counter that reads other counters, for faults.ts. Each number belongs to the call that has
+// drawn it.
 import { comet, indexes } from '@halley/aso'
 
 const draws = comet.rows.within<string>('draw/')

@@ -1,4 +1,5 @@
-// Runs the seeds of faults.ts until one fails. As a thread it first plants a fault; as a program it takes the first and the last seed.
+// Runs the seeds of faults.ts until one fails. As a thread it first plants a fault; as a program it
+// takes the first and the last seed.
 import { AssertionError } from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'
 import { plant } from '../../../simulator/test/mutations/plant.ts'

@@ -1,4 +1,5 @@
-// Reads of other instances under seeded faults (faults.ts), and planted faults that show that the checks can fail.
+// Reads of other instances under seeded faults (faults.ts), and planted faults that show that the
+// checks can fail.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

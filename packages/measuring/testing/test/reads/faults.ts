@@ -1,5 +1,6 @@
-// One seeded run of counters that read each other under faults, and the checks of its history. faults.test.ts runs it, also with planted
-// faults. For a wider search: node packages/measuring/testing/test/reads/faults-worker.ts 1 500
+// One seeded run of counters that read each other under faults, and the checks of its history.
+// faults.test.ts runs it, also with planted faults. For a wider search: node
+// packages/measuring/testing/test/reads/faults-worker.ts 1 500
 import assert from 'node:assert/strict'
 import { readObject } from '@halley/aso'
 import { createPrng } from '@halley/model'
@@ -11,7 +12,10 @@ const code = await readObject(`${import.meta.dirname}/cell.ts`)
 
 const CELLS = ['a', 'b', 'c']
 
-/** A counter had this value at some moment between `begun` and `ended`. These are positions in the order of all beginnings and ends. */
+/**
+ * A counter had this value at some moment between `begun` and `ended`. These are positions in the
+ * order of all beginnings and ends.
+ */
 interface Sighting {
   readonly cell: string
   readonly draw: Draw
@@ -117,7 +121,10 @@ export async function runReads(seed: number): Promise<void> {
   assert.deepEqual(watched, dumps.get('a')?.last, 'the watch has missed the last change')
 }
 
-/** A counter only grows, so its history is linearizable if each value was committed and none is below one that had been answered. */
+/**
+ * A counter only grows, so its history is linearizable if each value was committed and none is
+ * below one that had been answered.
+ */
 function checkSightings(
   sightings: readonly Sighting[],
   namesOf: (cell: string) => readonly string[]

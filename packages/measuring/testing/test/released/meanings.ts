@@ -1,4 +1,5 @@
-// Classes whose meaning depends on the release that compiles them (meanings.test.ts). As a command, it records the bundles of releases:
+// Classes whose meaning depends on the release that compiles them (meanings.test.ts). As a command,
+// it records the bundles of releases:
 //
 //   node packages/measuring/testing/test/released/meanings.ts CHECKOUT_OF_0.4.0 CHECKOUT_OF_0.5.0
 import { writeFileSync } from 'node:fs'

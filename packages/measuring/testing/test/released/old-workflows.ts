@@ -1,7 +1,9 @@
-// Workflows under the rules of 0.3 and 0.4, for the tests of the engines that stored runs need. Release 0.9.0
-// was the last that could compile them, so its bundles are recorded, by the hash of their source.
+// Workflows under the rules of 0.3 and 0.4, for the tests of the engines that stored runs need.
+// Release 0.9.0 was the last that could compile them, so its bundles are recorded, by the hash of
+// their source.
 //
-// After changing a source, run its test file alone with RECORD_WITH set to a built checkout of 0.9.0.
+// After changing a source, run its test file alone with RECORD_WITH set to a built checkout of
+// 0.9.0.
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -31,7 +33,10 @@ async function record(hash: string, source: string): Promise<string> {
   return code
 }
 
-/** A stored bundle as if its file had named its rules. Otherwise only an import brings it into a cluster. */
+/**
+ * A stored bundle as if its file had named its rules. Otherwise only an import brings it into a
+ * cluster.
+ */
 export function withNamedRules(code: string): string {
   const name = nameOf(declaredRules(code))
   return code.replace(

@@ -25,7 +25,9 @@ after(() => Promise.all(releases.map(({ network }) => network.close())))
 
 const INVALID = { failed: 'VALUE_INVALID' }
 
-/** Those releases dropped the private fields of instances. Such calls now fail, and change nothing. */
+/**
+ * Those releases dropped the private fields of instances. Such calls now fail, and change nothing.
+ */
 const WITH_PRIVATE_FIELDS: Record<string, unknown[]> = {
   'stores-instances': [
     INVALID,

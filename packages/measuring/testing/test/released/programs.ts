@@ -3,7 +3,10 @@
 export interface Program {
   /** The main file of each version, without its import of Halley. */
   readonly versions: readonly string[]
-  /** Made after each deploy: a method and its arguments, or the payload of a get for an object without a class. */
+  /**
+   * Made after each deploy: a method and its arguments, or the payload of a get for an object
+   * without a class.
+   */
   readonly calls: readonly (readonly [string, ...unknown[]])[]
   readonly files?: Readonly<Record<string, string>>
 }

@@ -1,4 +1,5 @@
-// Compiles and runs the programs with any version of Halley. As a command, it records what a release makes of them:
+// Compiles and runs the programs with any version of Halley. As a command, it records what a
+// release makes of them:
 //
 //   node packages/measuring/testing/test/released/run.ts CHECKOUT COMMIT
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'

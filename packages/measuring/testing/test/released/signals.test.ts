@@ -1,4 +1,5 @@
-// Release 0.6.0 has changed listeners, signals and disposal. A bundle keeps the meaning of its release.
+// Release 0.6.0 has changed listeners, signals and disposal. A bundle keeps the meaning of its
+// release.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// A workflow whose runs depend on how a release treats listeners, signals and disposal (signals.test.ts). As a command, it records what releases make of it:
+// A workflow whose runs depend on how a release treats listeners, signals and disposal
+// (signals.test.ts). As a command, it records what releases make of it:
 //
 //   node packages/measuring/testing/test/released/signals.ts CHECKOUT_OF_0.5.0 CHECKOUT_OF_0.6.0
 import { writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Under the rules of 0.4, which stored code has, a cancelled run begins no new work, and its cleanup runs
-// without being declared, whatever the run was waiting for.
+// Under the rules of 0.4, which stored code has, a cancelled run begins no new work, and its
+// cleanup runs without being declared, whatever the run was waiting for.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { RULES } from '@halley/model'
@@ -82,8 +82,8 @@ test('the books of a payment balance, in each style and at whichever step it is 
   cancelAtEveryStep(t, STYLES, { compile: under(RULES.standards) }))
 
 /**
- * Starts a run for each piece of code, cancels them after a second, and returns what each has logged, and its
- * `cleanupError`.
+ * Starts a run for each piece of code, cancels them after a second, and returns what each has
+ * logged, and its `cleanupError`.
  */
 async function linesAfterCancel(t: TestContext, pieces: Record<string, string>) {
   const functions = Object.entries(pieces).map(([name, body]) => `async ${name}() { ${body} }`)

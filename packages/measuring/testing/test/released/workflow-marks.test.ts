@@ -1,5 +1,5 @@
-// The bundlers of 0.4.0 to 0.9.0 rewrote the async functions of a workflow, and the engine patches `Promise`
-// for them. Such stored code must mean what it means in Node.js.
+// The bundlers of 0.4.0 to 0.9.0 rewrote the async functions of a workflow, and the engine patches
+// `Promise` for them. Such stored code must mean what it means in Node.js.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deployedSandboxLimits, HIGHEST_OBJECT_LIMITS, RULES } from '@halley/model'

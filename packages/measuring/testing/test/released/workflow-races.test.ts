@@ -1,5 +1,5 @@
-// Under the rules of 0.4, which stored code has, a wait that has lost a race stops even inside other
-// promises.
+// Under the rules of 0.4, which stored code has, a wait that has lost a race stops even inside
+// other promises.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RULES } from '@halley/model'

@@ -1,5 +1,5 @@
-// A stored workflow with the rules of 0.3 or 0.4 gets today's only when its author confirms that, and no run
-// that has begun changes its rules.
+// A stored workflow with the rules of 0.3 or 0.4 gets today's only when its author confirms that,
+// and no run that has begun changes its rules.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Sources } from '@halley/classes'

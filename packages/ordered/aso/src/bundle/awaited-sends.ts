@@ -1,5 +1,6 @@
-// Finds the places where a class uses the value of `await comet.webhook(…)` or `await comet.send(…).method(…)`. A send returns nothing, so
-// such code continues with `undefined` in place of the answer that its author expects. An `await` whose value is dropped does no harm.
+// Finds the places where a class uses the value of `await comet.webhook(…)` or
+// `await comet.send(…).method(…)`. A send returns nothing, so such code continues with `undefined`
+// in place of the answer that its author expects. An `await` whose value is dropped does no harm.
 
 import type { Node } from '@babel/types'
 import { nameOf, Scopes } from '../syntax/scopes.ts'
@@ -28,7 +29,10 @@ export function awaitedSends(program: Node): Node[] {
   )
 }
 
-/** The parts of a node whose values nothing reads. @param isDropped whether nothing reads the value of the node itself */
+/**
+ * The parts of a node whose values nothing reads.
+ * @param isDropped whether nothing reads the value of the node itself
+ */
 function droppedParts(node: Node, isDropped: boolean): (Node | null | undefined)[] {
   switch (node.type) {
     case 'ExpressionStatement':
@@ -43,7 +47,8 @@ function droppedParts(node: Node, isDropped: boolean): (Node | null | undefined)
       return isDropped ? [node.right] : []
     case 'ConditionalExpression':
       return isDropped ? [node.consequent, node.alternate] : []
-    // A short callback, as in `map(async (to) => await …)`, returns the value only because it has no braces.
+    // A short callback, as in `map(async (to) => await …)`, returns the value only because it has
+    // no braces.
     case 'ArrowFunctionExpression':
       return [node.body]
     default:

@@ -2,14 +2,16 @@
 //
 //   // halley bundle of class Seats       the header (packages/dht/model/src/bundle.ts)
 //   var Seats=class{…};export{…};         the code, with its names but without spaces
-//   // halley rules: 2                    the revision of the sandbox's rules, if it has the next line (packages/dht/model/src/rules.ts)
+//   // halley rules: 2                    the revision of the sandbox's rules, if it has the next
+//                                         line (packages/dht/model/src/rules.ts)
 //   // halley globals: intl               the globals that it asks the sandbox for, if any
 //   // halley warning: …                  what a deploy reports, if anything
 //   //# sourceMappingURL=data:…           the places in the author's files, for errors
 //
-// The bundle is the same in every folder, because hashes identify code. esbuild derives names from paths, and settings from the
-// tsconfig.json and package.json above a file. So the author's files are in a namespace of their own, under relative names, and get only
-// the settings that change their meaning (typescript.ts).
+// The bundle is the same in every folder, because hashes identify code. esbuild derives names from
+// paths, and settings from the tsconfig.json and package.json above a file. So the author's files
+// are in a namespace of their own, under relative names, and get only the settings that change
+// their meaning (typescript.ts).
 
 import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
@@ -71,13 +73,18 @@ interface Built {
   readonly map: string
 }
 
-/** Builds the `full` bundle, with the imports that only `verbatimModuleSyntax` keeps, and if there are any also a `lean` one without them. @throws SourceError */
+/**
+ * Builds the `full` bundle, with the imports that only `verbatimModuleSyntax` keeps, and if there
+ * are any also a `lean` one without them.
+ * @throws SourceError
+ */
 export async function bundle(
   file: string,
   text: string,
   onImport?: (path: string) => void
 ): Promise<string> {
-  // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text from a pipe has no file.
+  // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text
+  // from a pipe has no file.
   const main = await realpath(file).catch(() => resolve(file))
   const [verbatim, sources] = [new Sources(main, text, onImport), new Sources(main, text, onImport)]
   const full = await buildFrom(verbatim, true).catch((error: unknown) => {
@@ -85,7 +92,8 @@ export async function bundle(
   })
   if (full !== undefined && verbatim.verbatim.length === 0) return textOf(full, verbatim.warnings)
 
-  // Most imports that only verbatimModuleSyntax keeps are meant for types. They must not prevent a deploy.
+  // Most imports that only verbatimModuleSyntax keeps are meant for types. They must not prevent a
+  // deploy.
   const lean = await buildFrom(sources, false)
   if (lean.code === full?.code) return textOf(lean, sources.warnings)
   const imports = `${verbatim.verbatim.sort().join(', ')}, as verbatimModuleSyntax in tsconfig.json demands; write "import type" for types`
@@ -98,9 +106,13 @@ function textOf({ className, code, map }: Built, warnings: readonly string[]): s
   return bundleHeader(className) + code + warningLines(warnings) + inlineMap(map, ownName)
 }
 
-/** Builds the code in three steps: esbuild bundles the files, the output is checked and edited, and esbuild adds the banner and removes whitespace. */
+/**
+ * Builds the code in three steps: esbuild bundles the files, the output is checked and edited, and
+ * esbuild adds the banner and removes whitespace.
+ */
 async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
-  // The compilers need esbuild's resolver, so they run while it loads the entry, and leave their findings in these variables.
+  // The compilers need esbuild's resolver, so they run while it loads the entry, and leave their
+  // findings in these variables.
   let className: string | undefined
   let classLines = ''
   let isWorkflow = false
@@ -126,7 +138,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     loadSources(bundler, sources, isVerbatim)
     choosePackageBuilds(bundler)
   }
-  // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one refers to.
+  // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one
+  // refers to.
   const tsconfig = (await tsconfigOf(sources, sources.main))?.path
   const { outputFiles } = await build({
     ...OUTPUT,
@@ -152,7 +165,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   if (isAlwaysWritable)
     for (const message of classMergeWarnings(program, sections)) sources.warn(message)
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
-  // esbuild turns `using` into calls of `__using`. Such code gets disposable.js, and the preludes that define its symbols.
+  // esbuild turns `using` into calls of `__using`. Such code gets disposable.js, and the preludes
+  // that define its symbols.
   const disposes = /DisposableStack|\b(?:SuppressedError|__using)\b/.test(plain)
   const { code, map } = await transform(plain, {
     ...OUTPUT,
@@ -166,8 +180,9 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     treeShaking: true,
     sourcemap: 'external'
   })
-  // The groups of optional globals, such as `intl`, for the line `halley globals`. `reads` lets a class read other instances.
-  // `dom` marks the bundles whose signals follow the standard (dht/model/src/old-data/meaning.ts).
+  // The groups of optional globals, such as `intl`, for the line `halley globals`. `reads` lets a
+  // class read other instances. `dom` marks the bundles whose signals follow the standard
+  // (dht/model/src/old-data/meaning.ts).
   const groups = groupsIn(program)
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   if (isWorkflow || groups.includes('events')) groups.push('dom')
@@ -186,12 +201,16 @@ async function preludeOf(file: string): Promise<string> {
   return code.trim()
 }
 
-/** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */
+/**
+ * The function around a CommonJS or lazily loaded module is named after its path, which depends on
+ * where packages are installed.
+ */
 const WRAPPER_NAME = /(?<=__(?:commonJS|esm)\(\{\n)( +(?:async )?)"[^"\n]*node_modules\//g
 
 /**
- * The default import of a CommonJS module with `__esModule` is `module.exports` in Node.js, and `exports.default` in bundlers. Programs are
- * written for either. A module without `exports.default`, and a program that reads `.default` itself, can only mean the first.
+ * The default import of a CommonJS module with `__esModule` is `module.exports` in Node.js, and
+ * `exports.default` in bundlers. Programs are written for either. A module without
+ * `exports.default`, and a program that reads `.default` itself, can only mean the first.
  */
 function withNodeDefaults(code: string): string {
   return code
@@ -201,7 +220,10 @@ function withNodeDefaults(code: string): string {
     )
 }
 
-/** A workflow's `comet` has no `id`. So a bundle that reads it from the imported `comet` gets a getter. */
+/**
+ * A workflow's `comet` has no `id`. So a bundle that reads it from the imported `comet` gets a
+ * getter.
+ */
 function withCometId(code: string): string {
   const getter =
     "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
@@ -215,7 +237,8 @@ function withCometId(code: string): string {
 /** Pairs of a text and a prelude. If the bundle contains the text, the prelude runs before it. */
 const PRELUDES = [
   CLOCK_PRELUDE,
-  // zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again.
+  // zod compiles each schema when it is first used. Every event starts from a fresh heap, so every
+  // event would pay for that again.
   ['__zod_globalConfig', 'globalThis.__zod_globalConfig={jitless:true};'],
   // The sandbox's engine lacks the symbols that `using` looks for.
   ...['dispose', 'asyncDispose'].map(
@@ -236,7 +259,10 @@ function fileName(source: string): string {
   return ownName(source) ?? source.replace(/^.*node_modules\//, '')
 }
 
-/** Supplies the modules that are not the author's: the entry, 'halley-dht/object', and the files of ../guest as `halley:guest/FILE`. */
+/**
+ * Supplies the modules that are not the author's: the entry, 'halley-dht/object', and the files of
+ * ../guest as `halley:guest/FILE`.
+ */
 function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<string>): void {
   const generated = (path: string) => ({ path, namespace: GENERATED })
   bundler.onResolve({ filter: /^halley:(?:entry|guest\/\w+\.js)$/ }, ({ path }) =>
@@ -328,8 +354,8 @@ function explain({ text, location, detail }: Message, sources: Sources | undefin
 }
 
 /**
- * Describes the importing file for an error. For an indirect dependency it also names the package that the author has imported, which is the one to
- * replace.
+ * Describes the importing file for an error. For an indirect dependency it also names the package
+ * that the author has imported, which is the one to replace.
  */
 function importerOf(file: string, sources: Sources | undefined): string {
   const name = packageOf(file)

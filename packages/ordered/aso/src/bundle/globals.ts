@@ -1,5 +1,7 @@
-// Finds the globals that a bundle has to ask the sandbox for (sandbox/src/web/globals.ts). The sandbox defines them only for code that asks,
-// because they would change the meaning of code that is deployed already: `typeof Intl` would no longer be 'undefined', and `localeCompare` would sort differently.
+// Finds the globals that a bundle has to ask the sandbox for (sandbox/src/web/globals.ts). The
+// sandbox defines them only for code that asks, because they would change the meaning of code that
+// is deployed already: `typeof Intl` would no longer be 'undefined', and `localeCompare` would sort
+// differently.
 
 import type { Node } from '@babel/types'
 import { BYTE_METHODS } from '@halley/model'
@@ -21,13 +23,14 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
   ],
   events: [/^(?:Event|CustomEvent|EventTarget|AbortSignal|AbortController)$/],
   uint8array: [new RegExp(`^${BYTE_METHODS.source}$`)],
-  // The symbol under which the `crdt` of 'halley-dht/object' finds the sandbox's types (../guest/crdt.js).
+  // The symbol under which the `crdt` of 'halley-dht/object' finds the sandbox's types
+  // (../guest/crdt.js).
   crdt: [/^halley\.crdt$/]
 }
 
 /**
- * Packages test whether these globals exist, and would behave differently if they appeared. So only two kinds
- * of bundle get them: workflows, and classes with `http`.
+ * Packages test whether these globals exist, and would behave differently if they appeared. So only
+ * two kinds of bundle get them: workflows, and classes with `http`.
  * They are recognised by the symbols `halley.run` and `halley.http`.
  */
 const WEB =
@@ -39,7 +42,10 @@ export function takesReads(program: Node): boolean {
   return takes(program, READS)
 }
 
-/** Whether the code reads a member with such a name from `comet`, or from an alias of it. The name alone proves nothing, because packages use it too. */
+/**
+ * Whether the code reads a member with such a name from `comet`, or from an alias of it. The name
+ * alone proves nothing, because packages use it too.
+ */
 function takes(program: Node, names: RegExp): boolean {
   const taken: [from: Node, name: Node][] = []
   const aliases = new Set<string>()
@@ -57,8 +63,9 @@ function takes(program: Node, names: RegExp): boolean {
 }
 
 /**
- * `comet.cached`, `comet.object` and `comet.queries` work only if the bundler sees the code read them from `comet`. This finds those that the code may use
- * without being seen: it passes `comet` on, and uses a property of that name. `places` is where it passes `comet` on.
+ * `comet.cached`, `comet.object` and `comet.queries` work only if the bundler sees the code read
+ * them from `comet`. This finds those that the code may use without being seen: it passes `comet`
+ * on, and uses a property of that name. `places` is where it passes `comet` on.
  */
 export function unseenMembers(program: Node): {
   readonly names: string[]

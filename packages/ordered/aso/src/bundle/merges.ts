@@ -1,4 +1,5 @@
-// Checks the onMerge of an always-writable class (../lint-merges.ts). It reads esbuild's output, because there the author's files are one program.
+// Checks the onMerge of an always-writable class (../lint-merges.ts). It reads esbuild's output,
+// because there the author's files are one program.
 import type { Node } from '@babel/types'
 import { packageOf } from '../files.ts'
 import { mergeFindings } from '../lint-merges.ts'
@@ -8,7 +9,8 @@ import { descendantsOf, isWithin, lastNameIn } from '../syntax/tree.ts'
 import type { Section } from './sections.ts'
 
 export function classMergeWarnings(program: Node, sections: readonly Section[]): string[] {
-  // The entry passes the class to `adapt` (../classes/compile.ts), which esbuild renames if the author has that name too.
+  // The entry passes the class to `adapt` (../classes/compile.ts), which esbuild renames if the
+  // author has that name too.
   const entry = sections.filter(({ source }) => source === 'generated:entry')
   const nodes = entry.flatMap(({ statement }) => descendantsOf(statement))
   const hasCrdtFields = nodes.some((node) => /^withCrdtFields\d*$/.test(lastNameIn(node)))

@@ -1,5 +1,5 @@
-// A parsed source file of an object or class, and what its top level declares, imports and exports. The bundler and the class compiler use
-// it to follow names from file to file.
+// A parsed source file of an object or class, and what its top level declares, imports and exports.
+// The bundler and the class compiler use it to follow names from file to file.
 
 import { basename } from 'node:path'
 import { type ParserPlugin, parse } from '@babel/parser'

@@ -1,6 +1,7 @@
-// Keeps the `name` of functions and classes. esbuild renames those that share a name, and a class that refers to itself. Its `keepNames`
-// restores the name of every function, with a call each time that one is created, which would slow methods and enlarge bundles. This file
-// removes the calls that change nothing:
+// Keeps the `name` of functions and classes. esbuild renames those that share a name, and a class
+// that refers to itself. Its `keepNames` restores the name of every function, with a call each time
+// that one is created, which would slow methods and enlarge bundles. This file removes the calls
+// that change nothing:
 //
 //   const twice = __name((n) => 2 * n, "twice")             removed
 //   var A = class _A { static { __name(this, "A") } }       kept
@@ -39,7 +40,8 @@ export function withoutNeedlessNames(code: string, program: Node): string {
     const id = 'id' in target ? target.id?.name : undefined
     if (!restores(node, id ?? impliedName(parent))) return
     const [start, end] = [node.start ?? 0, node.end ?? 0]
-    // Where it may begin a statement, a function needs the call's parentheses, so one character is kept at each end.
+    // Where it may begin a statement, a function needs the call's parentheses, so one character is
+    // kept at each end.
     const kept = start === parent?.start || parent?.type === 'ExportDefaultDeclaration' ? 1 : 0
     needless.push(
       [start, start + `${HELPER}(`.length - kept],
@@ -64,7 +66,10 @@ function namingOf(
   return { target: node.arguments[0], name: node.arguments[1] }
 }
 
-/** Whether the node is a call that gives this name. One with a comma is left alone, because the comma marks where the function ends. */
+/**
+ * Whether the node is a call that gives this name. One with a comma is left alone, because the
+ * comma marks where the function ends.
+ */
 function restores(node: Node | undefined, name: string | undefined): boolean {
   const given = namingOf(node)?.name
   return given?.type === 'StringLiteral' && given.value === name && !name.includes(',')

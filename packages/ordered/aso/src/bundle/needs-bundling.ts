@@ -1,4 +1,5 @@
-// Decides whether an object's file has to be bundled (bundle.ts), or can be used as it is. It needs only the parser, so esbuild is not loaded for that.
+// Decides whether an object's file has to be bundled (bundle.ts), or can be used as it is. It needs
+// only the parser, so esbuild is not loaded for that.
 
 import type { Node, Statement } from '@babel/types'
 import { descendantsOf, propertyOf } from '../syntax/tree.ts'
@@ -6,7 +7,10 @@ import { workflowIn } from '../workflows/compile.ts'
 import { LOCALE_METHODS } from './globals.ts'
 import { Module } from './module.ts'
 
-/** Whether the file imports more than types, has a class or a workflow as its default export, or uses globals that only bundles get. */
+/**
+ * Whether the file imports more than types, has a class or a workflow as its default export, or
+ * uses globals that only bundles get.
+ */
 export function needsBundling(text: string, path: string): boolean {
   let module: Module
   try {

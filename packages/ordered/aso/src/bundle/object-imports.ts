@@ -1,5 +1,5 @@
-// Recognizes what a source file imports from 'halley-dht/object'. A bundle replaces that module with Halley's own code, and the class compiler
-// gives some of its exports a meaning.
+// Recognizes what a source file imports from 'halley-dht/object'. A bundle replaces that module
+// with Halley's own code, and the class compiler gives some of its exports a meaning.
 
 import type { Node } from '@babel/types'
 import type { Module } from './module.ts'

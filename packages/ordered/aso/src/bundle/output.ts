@@ -1,6 +1,6 @@
-// Checks a finished bundle for the author's code that will not do what it seems to. A condition that is not
-// awaited is an error. An awaited send, `comet` that is passed on, and `import.meta` get warnings. Code that
-// the bundler has dropped as unused does not count.
+// Checks a finished bundle for the author's code that will not do what it seems to. A condition
+// that is not awaited is an error. An awaited send, `comet` that is passed on, and `import.meta`
+// get warnings. Code that the bundler has dropped as unused does not count.
 
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
@@ -43,7 +43,10 @@ export function checkOutput(
   const map = new SourceMap(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
   )
-  /** Where the node stands in the author's files. Falsy for the code of a package, which gets no warning. */
+  /**
+   * Where the node stands in the author's files. Falsy for the code of a package, which gets no
+   * warning.
+   */
   const ownPlace = ({ loc }: Node) => {
     const origin = map.findOrigin(loc?.start.line ?? 1, (loc?.start.column ?? 0) + 1)
     const file = 'fileName' in origin ? ownName(origin.fileName) : undefined

@@ -1,7 +1,9 @@
-// Chooses which build of an npm package goes into a bundle. The sandbox is like a web worker: it has web globals, but neither a DOM nor Node's modules. So
-// the choice is the first of these that needs neither: the build for workers, the one for browsers, and the default one.
+// Chooses which build of an npm package goes into a bundle. The sandbox is like a web worker: it
+// has web globals, but neither a DOM nor Node's modules. So the choice is the first of these that
+// needs neither: the build for workers, the one for browsers, and the default one.
 //
-// esbuild's `conditions` cannot say this, because the order of a package's `exports` decides among them. So each build is bundled on trial.
+// esbuild's `conditions` cannot say this, because the order of a package's `exports` decides among
+// them. So each build is bundled on trial.
 
 import { isBuiltin } from 'node:module'
 import { dirname } from 'node:path'
@@ -22,7 +24,10 @@ const BROWSER: BuildOptions = { platform: 'browser' }
 
 const MISSING_GLOBALS =
   'document window navigator DOMParser HTMLElement XMLHttpRequest process Buffer'.split(' ')
-/** A trial renames each missing global with this prefix, so that a text search finds its uses, and no local variable of the same name. */
+/**
+ * A trial renames each missing global with this prefix, so that a text search finds its uses, and
+ * no local variable of the same name.
+ */
 const MARK = '__halley_lacks_'
 const PACKAGE = /^[^./]/
 
@@ -54,7 +59,10 @@ export function choosePackageBuilds(bundler: PluginBuild): void {
   })
 }
 
-/** The text of the package.json above a file. One without a name may only set its folder's module type, so the next one above is appended. */
+/**
+ * The text of the package.json above a file. One without a name may only set its folder's module
+ * type, so the next one above is appended.
+ */
 async function manifestOf(file: string): Promise<string> {
   const path = nearest(file, 'package.json')
   if (path === undefined) return ''
@@ -62,7 +70,10 @@ async function manifestOf(file: string): Promise<string> {
   return text.includes('"name"') ? text : text + (await manifestOf(dirname(path)))
 }
 
-/** The first build that fits. If none does, the first that could be bundled, unless that is the default build, which may be meant for Node.js. */
+/**
+ * The first build that fits. If none does, the first that could be bundled, unless that is the
+ * default build, which may be meant for Node.js.
+ */
 async function choose(
   request: OnResolveArgs,
   builds: readonly BuildOptions[]
@@ -76,7 +87,10 @@ async function choose(
   return fallback
 }
 
-/** Undefined if the build is missing, or cannot be bundled. The packages that it imports get their own choice. */
+/**
+ * Undefined if the build is missing, or cannot be bundled. The packages that it imports get their
+ * own choice.
+ */
 async function trial(
   { path: specifier, kind, resolveDir }: OnResolveArgs,
   options: BuildOptions

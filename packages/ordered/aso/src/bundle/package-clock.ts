@@ -1,6 +1,7 @@
-// Lets packages read the clock while they initialise, as lodash and Yjs do. A module has no clock while it loads, because every node must arrive at the
-// same heap. So the clock shows 0 while the top level of a package runs. The author's own top level still cannot read the clock, not even through a
-// package, because the author would take 1970 for the present.
+// Lets packages read the clock while they initialise, as lodash and Yjs do. A module has no clock
+// while it loads, because every node must arrive at the same heap. So the clock shows 0 while the
+// top level of a package runs. The author's own top level still cannot read the clock, not even
+// through a package, because the author would take 1970 for the present.
 
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
@@ -11,25 +12,34 @@ import type { Section } from './sections.ts'
 
 const SWITCH = '__halley_starting'
 
-/** Defines the switch that turns the fake clock on and off. A package may keep the fake `Date.now`, so that tells the real time while the switch is off. */
+/**
+ * Defines the switch that turns the fake clock on and off. A package may keep the fake `Date.now`,
+ * so that tells the real time while the switch is off.
+ */
 export const CLOCK_PRELUDE = [
   SWITCH,
   `const ${SWITCH}=((D)=>{const real=D.now,now=()=>set.isOn?0:real(),set=(on)=>{set.isOn=on;D.now=on?now:real};return set})(globalThis.Date);`
 ] as const
 
 /**
- * These packages call Math.random() while they initialise, but need no real randomness: they test the function, or salt a hash or a symbol. They get a
- * fixed number. Any other package is refused, because it might make the same "unique" id on every node.
+ * These packages call Math.random() while they initialise, but need no real randomness: they test
+ * the function, or salt a hash or a symbol. They get a fixed number. Any other package is refused,
+ * because it might make the same "unique" id on every node.
  */
 const NEEDS_NO_CHANCE = ['bignumber.js', 'core-js', 'core-js-pure', 'immutable']
 const FIXED_NUMBER = 0.7310585786300049
 
-/** In esbuild's output: the declaration of a function that runs a module on demand, and an importer's statement that calls such a function. */
+/**
+ * In esbuild's output: the declaration of a function that runs a module on demand, and an
+ * importer's statement that calls such a function.
+ */
 const WRAPPER = /^var ([\w$]+) = __(?:commonJS|esm)\(/
 const IMPORT =
   /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\w$]+)\(\)(?:, 1)?\)*;$/
 
-/** Keeps the lines of the code, and the columns of the author's, so that its source map still holds. */
+/**
+ * Keeps the lines of the code, and the columns of the author's, so that its source map still holds.
+ */
 export function withPackageClock(
   code: string,
   program: Node,

@@ -1,4 +1,5 @@
-// Tells which file each top-level statement of esbuild's output comes from, by the comment that esbuild writes in front of a file's code.
+// Tells which file each top-level statement of esbuild's output comes from, by the comment that
+// esbuild writes in front of a file's code.
 import type { Node, Program } from '@babel/types'
 
 export interface Section {

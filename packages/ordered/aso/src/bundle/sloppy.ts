@@ -1,5 +1,6 @@
-// Warns of CommonJS that relies on sloppy mode. Node.js runs such a file in sloppy mode unless it says "use strict", but a bundle is one ES
-// module, and so all of it is strict. What is a syntax error there, such as `with`, is refused by esbuild.
+// Warns of CommonJS that relies on sloppy mode. Node.js runs such a file in sloppy mode unless it
+// says "use strict", but a bundle is one ES module, and so all of it is strict. What is a syntax
+// error there, such as `with`, is refused by esbuild.
 
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { declaredIn, namesIn } from '../syntax/scopes.ts'
@@ -8,7 +9,10 @@ import type { Section } from './sections.ts'
 
 /** The nearest function that is no arrow function, and what its code does. */
 interface Frame {
-  /** The names of the parameters. Empty if there is a default, a rest or a pattern, because even sloppy mode does not link those to `arguments`. */
+  /**
+   * The names of the parameters. Empty if there is a default, a rest or a pattern, because even
+   * sloppy mode does not link those to `arguments`.
+   */
   readonly parameters: readonly string[]
   /** Whether the function is called on the spot, without a `this`. */
   readonly isBare: boolean

@@ -1,5 +1,6 @@
-// Reduces esbuild's source map to what errors need, because the map travels with the code and counts towards its size. The author's files
-// keep all their positions. A package keeps only its name, and generated code nothing.
+// Reduces esbuild's source map to what errors need, because the map travels with the code and
+// counts towards its size. The author's files keep all their positions. A package keeps only its
+// name, and generated code nothing.
 import { decode, encode, type SourceMapSegment } from '@jridgewell/sourcemap-codec'
 import { packageOf } from '../files.ts'
 
@@ -21,7 +22,8 @@ export function inlineMap(map: string, ownName: (source: string) => string | und
       const { isOwn = false, name } = origins[source] ?? {}
       const index = name === undefined ? undefined : names.indexOf(name)
       if (isOwn) kept.push([at, index ?? 0, line, column])
-      // Other code needs a segment only where its source changes. A segment of one number maps to no source.
+      // Other code needs a segment only where its source changes. A segment of one number maps to
+      // no source.
       else if (kept.at(-1)?.[1] !== index) kept.push(index === undefined ? [at] : [at, index, 0, 0])
     }
     return kept

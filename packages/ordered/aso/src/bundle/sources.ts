@@ -1,5 +1,5 @@
-// The source files that go into one object's bundle (bundle.ts): resolves, reads and parses each at most once, and names it independently
-// of where the project is.
+// The source files that go into one object's bundle (bundle.ts): resolves, reads and parses each at
+// most once, and names it independently of where the project is.
 import { basename, dirname, relative, resolve, sep } from 'node:path'
 import type { PluginBuild } from 'esbuild'
 import type MagicString from 'magic-string'
@@ -17,7 +17,9 @@ export class Sources {
   readonly warnings: string[] = []
   /** The running esbuild, which resolves imports. It is set when the build starts. */
   bundler!: PluginBuild
-  /** The warning for a bundle that reads the metadata of decorators, if tsconfig.json promises some. */
+  /**
+   * The warning for a bundle that reads the metadata of decorators, if tsconfig.json promises some.
+   */
   lacksMetadata: SourceError | undefined
   /** The imports that are there only because of `verbatimModuleSyntax`. */
   readonly verbatim: string[] = []
@@ -67,7 +69,10 @@ export class Sources {
     return module
   }
 
-  /** The module that another one imports; undefined if there is no such script. @param onlyOwn leaves out packages */
+  /**
+   * The module that another one imports; undefined if there is no such script.
+   * @param onlyOwn leaves out packages
+   */
   async imported(
     specifier: string,
     importer: Module,

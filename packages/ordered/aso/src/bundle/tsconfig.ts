@@ -1,5 +1,5 @@
-// Finds the tsconfig.json that governs a file, as an editor does, and reads its options. esbuild applies none to the files of a plugin, and
-// does not follow `references`.
+// Finds the tsconfig.json that governs a file, as an editor does, and reads its options. esbuild
+// applies none to the files of a plugin, and does not follow `references`.
 
 import { existsSync } from 'node:fs'
 import Module from 'node:module'
@@ -13,7 +13,9 @@ import type { Sources } from './sources.ts'
 
 export interface Tsconfig {
   readonly path: string
-  /** The file's own `compilerOptions` and the inherited ones. `outDir` and `rootDir` are absolute. */
+  /**
+   * The file's own `compilerOptions` and the inherited ones. `outDir` and `rootDir` are absolute.
+   */
   readonly options: Readonly<Record<string, unknown>>
   /** Absolute patterns. */
   readonly files?: readonly string[]
@@ -37,7 +39,10 @@ export async function tsconfigOf(sources: Sources, file: string): Promise<Tsconf
   return read(sources, path)
 }
 
-/** Reads a config with all that it extends. @param heirs the files that extend this one, beginning with the project's */
+/**
+ * Reads a config with all that it extends.
+ * @param heirs the files that extend this one, beginning with the project's
+ */
 async function read(
   sources: Sources,
   path: string,
@@ -73,7 +78,10 @@ async function read(
   }
 }
 
-/** The file may have comments and trailing commas, or be empty. So it is parsed as the content of a JavaScript array. */
+/**
+ * The file may have comments and trailing commas, or be empty. So it is parsed as the content of a
+ * JavaScript array.
+ */
 async function jsonOf(sources: Sources, path: string): Promise<unknown> {
   const text = await sources.text(path)
   try {
@@ -98,7 +106,8 @@ export function nearest(file: string, name: string): string | undefined {
 function resolveBase(specifier: string, heir: string): string | undefined {
   for (const name of [specifier, `${specifier}.json`, `${specifier}/${NAME}`]) {
     try {
-      // In a program's bundle, an import of this name would clash with the banner that many add for `require`.
+      // In a program's bundle, an import of this name would clash with the banner that many add for
+      // `require`.
       const path = Module.createRequire(heir).resolve(name)
       if (!/\.[cm]?js$/.test(path)) return path
     } catch {

@@ -1,10 +1,12 @@
 // Applies the options of tsconfig.json that change what a TypeScript file means:
 //
-//   useDefineForClassFields   if off, a field is set by an assignment in the constructor, and not defined as in standard JavaScript
+//   useDefineForClassFields   if off, a field is set by an assignment in the constructor, and not
+//                             defined as in standard JavaScript
 //   experimentalDecorators    decorators follow TypeScript's older proposal
 //   verbatimModuleSyntax      an imported module runs even if only its types are used
 //
-// A file that they do not change is bundled as it is, so that its bundle has the same hash under any settings.
+// A file that they do not change is bundled as it is, so that its bundle has the same hash under
+// any settings.
 
 import type { Node } from '@babel/types'
 import { readWhole } from '@halley/clock/files'
@@ -26,7 +28,8 @@ const AS_TYPESCRIPT: TransformOptions = { loader: 'ts', target: TARGET, logLevel
 const ASSIGNING_TARGET = /^es(?:[356]|201\d|202[01])$/i
 
 /**
- * The text to bundle for one of the author's files, with its fields and decorators compiled as tsconfig.json says.
+ * The text to bundle for one of the author's files, with its fields and decorators compiled as
+ * tsconfig.json says.
  * @param text may end with a source map, which the result continues
  * @throws SourceError, TransformFailure
  */
@@ -91,7 +94,9 @@ function isField({ type }: Node): boolean {
   return type === 'ClassProperty'
 }
 
-/** The imports that have no use as values, but whose modules run because of `verbatimModuleSyntax`. */
+/**
+ * The imports that have no use as values, but whose modules run because of `verbatimModuleSyntax`.
+ */
 export async function verbatimImports(
   sources: Sources,
   path: string
@@ -104,7 +109,8 @@ export async function verbatimImports(
     (node) => node.importKind !== 'type' && !IS_GENERATED.test(node.source.value)
   )
   if (candidates.length === 0) return []
-  // Without that option, esbuild drops exactly these imports. So they are the ones that its output lacks.
+  // Without that option, esbuild drops exactly these imports. So they are the ones that its output
+  // lacks.
   const tsconfigRaw = {
     compilerOptions: { experimentalDecorators: Boolean(options.experimentalDecorators) }
   }

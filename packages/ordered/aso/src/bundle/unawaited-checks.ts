@@ -1,6 +1,7 @@
-// Finds the conditions that test a promise instead of its result, as in `if (!org.isMember(user)) throw …`.
-// The promise comes from an async function, or from a read of another instance (`comet.object`,
-// `comet.queries`). It is always truthy, so such a check admits everybody, and TypeScript accepts most forms.
+// Finds the conditions that test a promise instead of its result, as in
+// `if (!org.isMember(user)) throw …`. The promise comes from an async function, or from a read of
+// another instance (`comet.object`, `comet.queries`). It is always truthy, so such a check admits
+// everybody, and TypeScript accepts most forms.
 //
 // It follows variables, functions and the methods of `this`. A name that is assigned to, or whose
 // declarations differ, is not reported.

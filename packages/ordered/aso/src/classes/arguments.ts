@@ -1,10 +1,12 @@
 // Generates the code that checks a method's arguments against its declared parameters.
 //
-// There is no type checker, so a type is followed only through the author's files (types.ts). Whatever cannot be read there, such as a
-// generic or conditional type, accepts every value: a check must not refuse what the compiler accepts. The exception is a property that
-// an object's type lacks, which `Object.assign(this, changes)` would store.
+// There is no type checker, so a type is followed only through the author's files (types.ts).
+// Whatever cannot be read there, such as a generic or conditional type, accepts every value: a
+// check must not refuse what the compiler accepts. The exception is a property that an object's
+// type lacks, which `Object.assign(this, changes)` would store.
 //
-// In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are in ../guest/checks.js.
+// In the generated code, `a` is the array of arguments, and `v` a value under test. The functions
+// that it calls are in ../guest/checks.js.
 
 import type {
   Function as FunctionNode,
@@ -60,8 +62,9 @@ export class ArgumentChecks {
   }
 
   /**
-   * The method's entry in the adapter's table (../guest/class.js), as source: [parameters as written, fewest arguments, most arguments, check].
-   * `check` returns the index of the first argument with a wrong type. For `book(seat: number)`:
+   * The method's entry in the adapter's table (../guest/class.js), as source: [parameters as
+   * written, fewest arguments, most arguments, check]. `check` returns the index of the first
+   * argument with a wrong type. For `book(seat: number)`:
    *
    *   [["seat: number"], 1, 1, (a) => { if (!(typeof a[0] === 'number')) return 0; }]
    *
@@ -107,7 +110,8 @@ export class ArgumentChecks {
       parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length
     const tests = checks.some(Boolean) ? `(a) => { ${checks.join(' ')} }` : ''
-    // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take fewer instructions than that wrapper would.
+    // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take
+    // fewer instructions than that wrapper would.
     const texts = parameters.map(({ text }) => text)
     const label = JSON.stringify(`${name}(${texts.join(', ')})`)
     const check = /\w\(/.test(tests) ? `uncounted(${tests}, ${label})` : tests
@@ -214,8 +218,8 @@ export class ArgumentChecks {
   }
 
   #properties({ properties, values, isOpen }: ObjectType): string {
-    // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise walk the whole value before it looks at
-    // its tag, which takes exponential time.
+    // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise
+    // walk the whole value before it looks at its tag, which takes exponential time.
     const mayRecurse = ({ types }: Property): number =>
       Number(
         !types.every(({ node, scope }) => this.#names.alternatives(node, scope).every(isPrimitive))
@@ -249,7 +253,8 @@ export class ArgumentChecks {
           return this.#object([{ node: type, scope }], value)
         const isOpen = first !== undefined && first.type in PRIMITIVES
         const values = isOpen ? this.#every(`Object.values(${value})`, second, scope) : ANY
-        // TypeScript accepts a Map as a Record only if the values are `any`. `isTable` excludes Map, Set and Date.
+        // TypeScript accepts a Map as a Record only if the values are `any`. `isTable` excludes
+        // Map, Set and Date.
         return values === ANY ? `isRecord(${value})` : `isTable(${value}) && ${values}`
       }
       case 'Readonly':
@@ -278,7 +283,10 @@ export class ArgumentChecks {
     }
   }
 
-  /** Calls the function that tests `v`, which is generated once. A type needs one if it may be recursive. */
+  /**
+   * Calls the function that tests `v`, which is generated once. A type needs one if it may be
+   * recursive.
+   */
   #call(types: readonly Scoped[], value: string, test: () => string): string {
     const key = types.map(({ node }) => this.#numbers.getOrInsert(node, this.#numbers.size)).join()
     let name = this.#functionNames.get(key)
@@ -290,7 +298,10 @@ export class ArgumentChecks {
     return `${name}(${value})`
   }
 
-  /** The test of a type that has a name. The declarations of an enum each add values, and those of an interface each add properties. */
+  /**
+   * The test of a type that has a name. The declarations of an enum each add values, and those of
+   * an interface each add properties.
+   */
   #namedType(declarations: readonly Scoped[], value: string): string {
     const tests = declarations.flatMap((one) => {
       const { node, scope } = one

@@ -1,10 +1,14 @@
-// Finds an author's class and its base classes through the files of a bundle. The other files of this folder read that chain.
+// Finds an author's class and its base classes through the files of a bundle. The other files of
+// this folder read that chain.
 import type { Class } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/object-imports.ts'
 import type { Sources } from '../bundle/sources.ts'
 
-/** A class, and the file that declares it. A `chain` of these is the author's class, followed by its base classes. */
+/**
+ * A class, and the file that declares it. A `chain` of these is the author's class, followed by its
+ * base classes.
+ */
 export interface Declared {
   readonly module: Module
   readonly node: Class
@@ -50,7 +54,10 @@ export async function chainOf(sources: Sources, declared: Declared): Promise<Dec
   return chain
 }
 
-/** Whether the class directly extends the `Room` of 'halley-dht/object', as opposed to another class of that name. */
+/**
+ * Whether the class directly extends the `Room` of 'halley-dht/object', as opposed to another class
+ * of that name.
+ */
 export function extendsRoom({ node, module }: Declared): boolean {
   return !!node.superClass && isOurs(module, node.superClass, 'Room')
 }

@@ -1,8 +1,10 @@
-// Compiles an author's class, the default export of a file, into an object that nodes can run (../guest/class.js). It follows `extends` through
-// the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
+// Compiles an author's class, the default export of a file, into an object that nodes can run
+// (../guest/class.js). It follows `extends` through the files, because visibility and types exist
+// only in the source: from them come the table of public methods, and the checks of their
 // arguments. The class, followed by its base classes, is called the chain.
 //
-// The entry exports `adapt(Class, "Seats", { book: … }, fields)`. With `fields.isShared`, onUpgrade's `this` and `previous` share their objects (previous.ts).
+// The entry exports `adapt(Class, "Seats", { book: … }, fields)`. With `fields.isShared`,
+// onUpgrade's `this` and `previous` share their objects (previous.ts).
 
 import { type ClassLimits, misspeltHandler, REPLICATION_OPTIONS } from '@halley/model'
 import { unknownName } from '@halley/model/spelling'
@@ -33,7 +35,8 @@ export interface CompiledClass {
 }
 
 /**
- * Undefined if the main file's default export is not a class. Adds the files that it edits to `sources.rewritten`.
+ * Undefined if the main file's default export is not a class. Adds the files that it edits to
+ * `sources.rewritten`.
  * @throws SourceError
  */
 export async function compileClass(sources: Sources): Promise<CompiledClass | undefined> {
@@ -93,7 +96,10 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   }
 }
 
-/** A node sees neither the private methods of a class nor its fields. The names in packages are not the author's to change. */
+/**
+ * A node sees neither the private methods of a class nor its fields. The names in packages are not
+ * the author's to change.
+ */
 function checkSpelling(chain: readonly Declared[], sources: Sources): void {
   for (const { module, member } of membersIn(chain)) {
     if (!sources.isOwn(module.path) || !('key' in member) || member.static) continue

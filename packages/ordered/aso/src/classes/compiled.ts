@@ -1,5 +1,5 @@
-// Recognises JavaScript that was compiled from TypeScript, and finds the declarations or the sources of its classes. Only these show which
-// methods are public (visibility.ts).
+// Recognises JavaScript that was compiled from TypeScript, and finds the declarations or the
+// sources of its classes. Only these show which methods are public (visibility.ts).
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import type { Class } from '@babel/types'
@@ -14,7 +14,10 @@ const SOURCE_MAP = /^\/\/# sourceMappingURL=(\S+)/m
 const OUTPUT_FOLDER = /^(?:dist(?:[-.].*)?|build|out)$/i
 const COMPILER_HELPER = /\b__(?:decorate|esDecorate|awaiter|classPrivateField|publicField)/
 
-/** Whether anything suggests that a compiler wrote the file. @param subclasses the files of the classes that extend one in it */
+/**
+ * Whether anything suggests that a compiler wrote the file.
+ * @param subclasses the files of the classes that extend one in it
+ */
 export async function isCompiled(
   { path, text }: Module,
   subclasses: readonly Module[],
@@ -35,7 +38,10 @@ export async function isCompiled(
   return typed !== undefined && (await tsconfigOf(sources, typed.path))?.options.allowJs !== true
 }
 
-/** The class as TypeScript has it: in the files beside this one, else in its source map, else in the types of its package, else in its project. */
+/**
+ * The class as TypeScript has it: in the files beside this one, else in its source map, else in the
+ * types of its package, else in its project.
+ */
 export async function originalsOf(declared: Declared, sources: Sources): Promise<Declared[]> {
   const { module, node } = declared
   const names = namesOf(module, node)

@@ -1,5 +1,6 @@
-// Generates the code that converts arguments into the Date, Set and Map that a method declares. Callers that send plain JSON cannot express these. The
-// conversion runs only for an argument that has failed its type check (arguments.ts), and the check then runs again.
+// Generates the code that converts arguments into the Date, Set and Map that a method declares.
+// Callers that send plain JSON cannot express these. The conversion runs only for an argument that
+// has failed its type check (arguments.ts), and the check then runs again.
 //
 //   { due: Date }   const toType1 = (v) => (v is a Date) ? v : (v = fromJson.Date(v));          `fromJson` is in ../guest/checks.js
 //                   const toType0 = (v) => (v has the type) ? v : (v = fromJson.parts(v, toType1, "due"));
@@ -9,7 +10,10 @@ import { keyOf } from '../syntax/tree.ts'
 import { fieldsOf } from './object-types.ts'
 import type { Scope, Scoped, TypeNames } from './types.ts'
 
-/** A type within another one, and its place in a value: the value itself, all of its items or properties, or one of them. */
+/**
+ * A type within another one, and its place in a value: the value itself, all of its items or
+ * properties, or one of them.
+ */
 interface Part extends Scoped {
   readonly at: 'same' | 'all' | { readonly key: string | number }
 }
@@ -30,7 +34,10 @@ export class Conversions {
     this.#test = test
   }
 
-  /** The name of the function that converts a value, or undefined if the type has nothing to convert. */
+  /**
+   * The name of the function that converts a value, or undefined if the type has nothing to
+   * convert.
+   */
   of(type: Node | undefined, scope: Scope): string | undefined {
     if (type === undefined || !this.#hasAny({ node: type, scope }, new Set())) return undefined
     const known = this.#functionNames.get(type)

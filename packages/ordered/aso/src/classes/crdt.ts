@@ -1,7 +1,9 @@
-// Finds the fields of a class that are declared with `crdt` of 'halley-dht/object'. The sandbox needs their types when it loads the class, but no constructor
-// runs then. So each such initialiser moves into a static function, which the field calls:
+// Finds the fields of a class that are declared with `crdt` of 'halley-dht/object'. The sandbox
+// needs their types when it loads the class, but no constructor runs then. So each such initialiser
+// moves into a static function, which the field calls:
 //
-//   likes = crdt.counter()     becomes     likes = initial(this.constructor[KEY]); static [KEY] = () => (crdt.counter())
+//   likes = crdt.counter()     becomes     likes = initial(this.constructor[KEY]); static [KEY] =
+//                                          () => (crdt.counter())
 
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
@@ -20,7 +22,10 @@ export interface CrdtField {
   readonly value: Node
 }
 
-/** @throws SourceError if a constructor or a method uses `crdt`. Every call would fail, and the class would have been deployed as an ordered one */
+/**
+ * @throws SourceError if a constructor or a method uses `crdt`. Every call would fail, and the
+ *   class would have been deployed as an ordered one
+ */
 export function crdtFieldsIn(chain: readonly Declared[]): CrdtField[] {
   // A base class from a package may be in a very large file.
   return chain.filter(({ module }) => module.text.includes('crdt')).flatMap(crdtFieldsOf)
@@ -63,7 +68,10 @@ function isVariable(name: Node, parent: Node | undefined): boolean {
   )
 }
 
-/** The constants and functions at the top level of a file that make types, such as `stats` in `const stats = () => ({ hits: crdt.counter() })`. */
+/**
+ * The constants and functions at the top level of a file that make types, such as `stats` in `const
+ * stats = () => ({ hits: crdt.counter() })`.
+ */
 function helpersIn(module: Module): Set<string> {
   const definitions = module.declarations.flatMap<{ names: string[]; value: Node }>((node) => {
     if (node.type === 'FunctionDeclaration') return { names: namesIn(node.id), value: node.body }
@@ -104,7 +112,10 @@ export function moveInitialisers(
   for (const module of new Set(fields.map((field) => field.module))) textOf(module).append(IMPORT)
 }
 
-/** The statements of the entry that export `object`, which is an expression. @param names of all fields */
+/**
+ * The statements of the entry that export `object`, which is an expression.
+ * @param names of all fields
+ */
 export function exportWithCrdtFields(
   fields: readonly CrdtField[],
   names: readonly string[],

@@ -1,5 +1,6 @@
-// Infers what each field of a class can hold, from its declared type or its initial value, so that indexes.ts can check the class's indexes. There is no
-// type checker, so what cannot be read in the author's files is `unknown`, and is checked when a call stores it.
+// Infers what each field of a class can hold, from its declared type or its initial value, so that
+// indexes.ts can check the class's indexes. There is no type checker, so what cannot be read in the
+// author's files is `unknown`, and is checked when a call stores it.
 
 import type { Node, ObjectExpression, TSTypeElement } from '@babel/types'
 import type { IndexType } from '@halley/class-model'
@@ -7,7 +8,10 @@ import { fieldOf, keyOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './chain.ts'
 import { genericsOf, type Scope, type TypeNames } from './types.ts'
 
-/** One of the things that a field can hold. Null and undefined are left out, because every key may have them. */
+/**
+ * One of the things that a field can hold. Null and undefined are left out, because every key may
+ * have them.
+ */
 export type Shape =
   /** `only`: the one value of a literal type. */
   | { readonly kind: IndexType | 'unknown' | 'Map' | 'Uint8Array'; readonly only?: unknown }
@@ -30,7 +34,10 @@ const SIMPLE: Partial<Record<Node['type'], IndexType>> = {
   BigIntLiteral: 'bigint'
 }
 
-/** The stored fields of the class, by name. One that is assigned but not declared is `unknown`. @param chain the class, followed by its base classes */
+/**
+ * The stored fields of the class, by name. One that is assigned but not declared is `unknown`.
+ * @param chain the class, followed by its base classes
+ */
 export function fieldShapes(chain: readonly Declared[], names: TypeNames): Map<string, Shape[]> {
   const fields = new Map<string, Shape[]>()
   const assigned: string[] = []
@@ -132,7 +139,10 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
   })
 }
 
-/** Whether an object literal fixes the field's properties. It does in TypeScript, unless it is empty. In JavaScript the field may gain more. */
+/**
+ * Whether an object literal fixes the field's properties. It does in TypeScript, unless it is
+ * empty. In JavaScript the field may gain more.
+ */
 function isFixed({ properties }: ObjectExpression, { module }: Scope): boolean {
   const isNamed = (one: (typeof properties)[number]) =>
     one.type === 'ObjectProperty' && keyOf(one) !== undefined

@@ -1,9 +1,12 @@
-// Finds the fields whose declared type cannot be stored, so that the deploy warns of them. Such a class may still work: it may keep only the
-// data of an instance, or clear the field before each call ends.
+// Finds the fields whose declared type cannot be stored, so that the deploy warns of them. Such a
+// class may still work: it may keep only the data of an instance, or clear the field before each
+// call ends.
 //
-// There is no type checker, so a type is followed only through the author's files (types.ts), and to the classes of packages. Whatever
-// cannot be read there counts as storable; the sandbox reports such a value when it occurs.
-// An instance of a class counts as storable unless the class has methods or private fields (`hasMore`), which storing would lose.
+// There is no type checker, so a type is followed only through the author's files (types.ts), and
+// to the classes of packages. Whatever cannot be read there counts as storable; the sandbox reports
+// such a value when it occurs.
+// An instance of a class counts as storable unless the class has methods or private fields
+// (`hasMore`), which storing would lose.
 
 import type { Class, Node, TSTypeReference } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
@@ -55,12 +58,20 @@ function constructedFor(field: string | undefined, node: Node, module: Module): 
   )
 }
 
-/** A description of the part of a type that cannot be stored, such as 'a function', if there is one. */
+/**
+ * A description of the part of a type that cannot be stored, such as 'a function', if there is one.
+ */
 type Found = Promise<string | undefined>
 
-/** Returns a function that searches types for such a part. @param constructed the classes whose instances the field is assigned */
+/**
+ * Returns a function that searches types for such a part.
+ * @param constructed the classes whose instances the field is assigned
+ */
 function searcher(names: TypeNames, sources: Sources, constructed: readonly string[]) {
-  /** The results for declarations. One that is still being searched has none yet, which ends recursive types. */
+  /**
+   * The results for declarations. One that is still being searched has none yet, which ends
+   * recursive types.
+   */
   const results = new Map<Node, string | undefined>()
 
   async function inAny(nodes: readonly (Node | null | undefined)[], scope: Scope): Found {
@@ -78,7 +89,8 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
         return 'a function'
       case 'TSSymbolKeyword':
         return 'a symbol'
-      // A type that is shared with other code may have optional callbacks, which the class never sets.
+      // A type that is shared with other code may have optional callbacks, which the class never
+      // sets.
       case 'TSMethodSignature':
         return node.optional || node.kind !== 'method' ? undefined : 'a function'
       case 'TSPropertySignature': {
@@ -115,7 +127,10 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
     }
   }
 
-  /** A union counts only if none of its alternatives can be stored, because the class may use just the storable ones. */
+  /**
+   * A union counts only if none of its alternatives can be stored, because the class may use just
+   * the storable ones.
+   */
   async function inUnion(alternatives: readonly Node[], scope: Scope): Found {
     const found: (string | undefined)[] = []
     for (const one of alternatives) if (!ABSENT.has(one.type)) found.push(await inType(one, scope))
@@ -148,7 +163,10 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
     return undefined
   }
 
-  /** A package may make its class with a function, or in CommonJS. Then only the author's `new` shows that it is one. */
+  /**
+   * A package may make its class with a function, or in CommonJS. Then only the author's `new`
+   * shows that it is one.
+   */
   async function inPackage(name: string, module: Module, binding: Binding): Found {
     const found = await findClass(sources, module, binding).catch(unlessFaulty)
     const isLost = found ? hasMore(found.node) : constructed.includes(name)

@@ -1,7 +1,9 @@
-// Rewrites the fields of an author's class so that they can be stored as an object's state, or refuses them.
+// Rewrites the fields of an author's class so that they can be stored as an object's state, or
+// refuses them.
 //
-// An instance's state is loaded from storage and not made by the constructor, so it cannot have private members. They become members whose keys are
-// symbols: `this.#count` turns into `this[__private_count]` (../guest/privates.js). Other classes keep their private members.
+// An instance's state is loaded from storage and not made by the constructor, so it cannot have
+// private members. They become members whose keys are symbols: `this.#count` turns into
+// `this[__private_count]` (../guest/privates.js). Other classes keep their private members.
 
 import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
 import MagicString from 'magic-string'
@@ -22,7 +24,10 @@ const IMPORT = `\nimport { declarePrivate as ${DECLARE} } from 'halley:guest/pri
 
 const STORABLE_CLASSES = new Set(['Array', 'Object', 'Uint8Array', 'Date', 'Map', 'Set'])
 
-/** Refuses the fields whose declaration shows that they cannot be stored. The sandbox refuses other values when they occur. */
+/**
+ * Refuses the fields whose declaration shows that they cannot be stored. The sandbox refuses other
+ * values when they occur.
+ */
 export function checkFields(chain: readonly Declared[]): void {
   for (const { module, member } of membersIn(chain)) {
     if (!('value' in member) || member.static) continue
@@ -43,7 +48,10 @@ export function checkFields(chain: readonly Declared[]): void {
   }
 }
 
-/** Whether the instances of a class have more than public fields. They would lose that if they were stored. */
+/**
+ * Whether the instances of a class have more than public fields. They would lose that if they were
+ * stored.
+ */
 export function hasMore({ body }: Class): boolean {
   return body.body.some((member) =>
     member.type === 'ClassMethod'
@@ -134,7 +142,8 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
       (name) => `${PRIVATE_KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`
     )
     text.appendLeft(module.text.match(/^#!.*\n/)?.[0].length ?? 0, `var ${keys.join(', ')};`)
-    // The sandbox knows by a real private field that it must not store another instance of this class inside the state.
+    // The sandbox knows by a real private field that it must not store another instance of this
+    // class inside the state.
     if (fields.length > 0) text.appendLeft((node.body.start ?? 0) + 1, `#${PRIVATE_KEY};`)
   }
   for (const text of edits.values()) text.append(IMPORT)

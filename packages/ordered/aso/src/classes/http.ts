@@ -1,7 +1,9 @@
-// Reads `static http = http()`, by which a class asks to answer HTTP requests with its `onRequest` (docs/build/classes.md). Each request is a
-// call of a generated method, which takes and returns values (../guest/http.js).
+// Reads `static http = http()`, by which a class asks to answer HTTP requests with its `onRequest`
+// (docs/build/classes.md). Each request is a call of a generated method, which takes and returns
+// values (../guest/http.js).
 //
-// Only the `http` of 'halley-dht/object' has this meaning. Without it, `onRequest` is an ordinary method.
+// Only the `http` of 'halley-dht/object' has this meaning. Without it, `onRequest` is an ordinary
+// method.
 
 import { isOurs } from '../bundle/object-imports.ts'
 import { keyOf } from '../syntax/tree.ts'

@@ -1,11 +1,13 @@
-// Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the declaration, and in the calls of `query`
-// and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
+// Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the
+// declaration, and in the calls of `query` and `count`. The definitions go into the bundle as plain
+// data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
-// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary
-// field.
+// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an
+// ordinary field.
 //
-// In `{ key: ['score'], where: 'isPublic', with: ['name'] }`, entries are sorted by `key`, and also carry the fields in `with`. `where` selects the
-// instances: by a field that is truthy, or by values, as in `{ state: 'open' }`. A `chain` is the author's class, followed by its base classes.
+// In `{ key: ['score'], where: 'isPublic', with: ['name'] }`, entries are sorted by `key`, and also
+// carry the fields in `with`. `where` selects the instances: by a field that is truthy, or by
+// values, as in `{ state: 'open' }`. A `chain` is the author's class, followed by its base classes.
 
 import type { CallExpression, Node } from '@babel/types'
 import {
@@ -28,7 +30,8 @@ const USAGE = "static indexes = indexes({ best: { key: ['score'] } })"
 type Fields = ReadonlyMap<string, Shape[]>
 
 /**
- * Undefined if the class declares none. A class has those of its base class unless it declares its own.
+ * Undefined if the class declares none. A class has those of its base class unless it declares its
+ * own.
  * @throws SourceError
  */
 export function declaredIndexes(
@@ -119,7 +122,10 @@ function read(
   return definitions
 }
 
-/** Whether the source declares the class always-writable. The deploy checks that again by running the code. */
+/**
+ * Whether the source declares the class always-writable. The deploy checks that again by running
+ * the code.
+ */
 export function isAlwaysWritable(chain: readonly Declared[]): boolean {
   const ordered = staticMember(chain, 'ordered')
   if (ordered !== undefined) return ordered.value?.type === 'BooleanLiteral' && !ordered.value.value
@@ -168,7 +174,9 @@ function notLiteral(node: Node, module: Module): Error {
 
 type Refuse = (why: string, field?: string) => never
 
-/** Checks an index against the class's fields, and adds the types of its key where they are known. */
+/**
+ * Checks an index against the class's fields, and adds the types of its key where they are known.
+ */
 function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): IndexDefinition {
   const { key, where = {}, with: carried = [] } = definition
   const lists = new Set<string>()
@@ -218,7 +226,10 @@ function itemsOf(shapes: readonly Shape[]): Shape[] {
   return shapes.flatMap((shape) => (shape.kind === 'list' ? shape.items() : shape))
 }
 
-/** What lies at the end of a path such as `bids.amount`, and the list that the path leads through, if any. */
+/**
+ * What lies at the end of a path such as `bids.amount`, and the list that the path leads through,
+ * if any.
+ */
 function follow(
   path: string,
   fields: Fields,

@@ -1,6 +1,7 @@
 // Refuses a field whose initial value cannot be stored, because no instance could ever be created.
 //
-// It reads literals, and the constants at the top of the class's file. The sandbox refuses what only running the code would show.
+// It reads literals, and the constants at the top of the class's file. The sandbox refuses what
+// only running the code would show.
 
 import type { Node } from '@babel/types'
 import type { Module } from '../bundle/module.ts'
@@ -59,7 +60,10 @@ function nodesOfThis(node: Node): Node[] {
     : children.flatMap(nodesOfThis)
 }
 
-/** Whether a use of `this` may change the field. Any use but an access to another field may, such as calling a method or passing `this` on. */
+/**
+ * Whether a use of `this` may change the field. Any use but an access to another field may, such as
+ * calling a method or passing `this` on.
+ */
 function mayChange(use: Node, field: string | undefined): boolean {
   return (fieldOf(use) ?? field) === field
 }
@@ -76,7 +80,10 @@ function constantsOf({ declarations }: Module): Map<string, Node> {
 
 type Problem = readonly [what: string, advice: string]
 
-/** What in an initial value cannot be stored, if anything. @param constants the file's constants; each is removed once it has been followed */
+/**
+ * What in an initial value cannot be stored, if anything.
+ * @param constants the file's constants; each is removed once it has been followed
+ */
 function problemIn(typed: Node, module: Module, constants: Map<string, Node>): Problem | undefined {
   const node = withoutTypes(typed)
   const text = module.textOf(node)
@@ -123,7 +130,10 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
   }
 }
 
-/** Whether an argument of `new Date` is certainly invalid. Engines differ in the texts that they accept, but none accepts one without a digit. */
+/**
+ * Whether an argument of `new Date` is certainly invalid. Engines differ in the texts that they
+ * accept, but none accepts one without a digit.
+ */
 function isNoTime(node: Node, module: Module): boolean {
   return node.type === 'StringLiteral'
     ? !/\d/.test(node.value)

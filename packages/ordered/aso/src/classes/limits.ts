@@ -1,7 +1,8 @@
-// Reads `static limits = limits({ … })`, by which a class lowers its limits. They go into the bundle's header (dht/model/src/bundle.ts), so that
-// a node knows them before it runs any code.
+// Reads `static limits = limits({ … })`, by which a class lowers its limits. They go into the
+// bundle's header (dht/model/src/bundle.ts), so that a node knows them before it runs any code.
 //
-// Only the `limits` of 'halley-dht/object' has this meaning. Any other `static limits` is an ordinary field.
+// Only the `limits` of 'halley-dht/object' has this meaning. Any other `static limits` is an
+// ordinary field.
 
 import type { CallExpression, Node } from '@babel/types'
 import { CLASS_LIMITS, type ClassLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'

@@ -1,5 +1,6 @@
-// Lists the properties of an object type, through interfaces, classes, intersections, and utility types such as `Partial`. The check of an
-// argument (arguments.ts) needs them all at once, because it refuses any other property.
+// Lists the properties of an object type, through interfaces, classes, intersections, and utility
+// types such as `Partial`. The check of an argument (arguments.ts) needs them all at once, because
+// it refuses any other property.
 import type { Class, Node, TSInterfaceDeclaration } from '@babel/types'
 import { keyOf } from '../syntax/tree.ts'
 import { extendsRoom } from './chain.ts'
@@ -17,7 +18,10 @@ export interface ObjectType {
   readonly properties: ReadonlyMap<string, Property>
   /** The types of its index signatures. */
   readonly values: readonly Scoped[]
-  /** Whether it may have further properties, because of an index signature or a part that cannot be read. */
+  /**
+   * Whether it may have further properties, because of an index signature or a part that cannot be
+   * read.
+   */
   readonly isOpen: boolean
 }
 
@@ -25,7 +29,10 @@ const EMPTY: ObjectType = { properties: new Map(), values: [], isOpen: false }
 const UNKNOWN: ObjectType = { ...EMPTY, isOpen: true }
 const UNTYPED: Property = { types: [], isOptional: true }
 
-/** An intersection of unions has an alternative for each combination. With more than this, it is not checked. */
+/**
+ * An intersection of unions has an alternative for each combination. With more than this, it is not
+ * checked.
+ */
 const MOST_ALTERNATIVES = 256
 
 export class ObjectTypes {
@@ -48,7 +55,10 @@ export class ObjectTypes {
     return found
   }
 
-  /** The alternatives of a type. Whatever is no object type, or cannot be read, is open and has no properties. */
+  /**
+   * The alternatives of a type. Whatever is no object type, or cannot be read, is open and has no
+   * properties.
+   */
   of(node: Node | undefined, scope: Scope): ObjectType[] {
     if (node === undefined || this.#reading.has(node)) return [UNKNOWN]
     this.#reading.add(node)
@@ -88,7 +98,10 @@ export class ObjectTypes {
     return bases.map((base) => extension(base, ofMembers(node.body.body, scope)))
   }
 
-  /** A class stands for its fields. None is required, because the compiler cannot tell which of them an instance sends. */
+  /**
+   * A class stands for its fields. None is required, because the compiler cannot tell which of them
+   * an instance sends.
+   */
   #ofClass(node: Class, scope: Scope): ObjectType[] {
     const properties = new Map<string, Property>()
     for (const { name, type, accessibility } of fieldsOf(node)) {
@@ -159,7 +172,9 @@ export class ObjectTypes {
   }
 }
 
-/** The fields of a class's instances, including the parameters of its constructor that declare one. */
+/**
+ * The fields of a class's instances, including the parameters of its constructor that declare one.
+ */
 export function fieldsOf({ body }: Class) {
   return body.body.flatMap((member) => {
     if (member.type === 'ClassProperty') {

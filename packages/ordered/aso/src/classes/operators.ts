@@ -1,10 +1,12 @@
-// Marks the operators of queries, such as `gte`, where an author's source spells them. A query refuses an operator without its mark
-// (../guest/queries.js). A mark is a symbol, so it survives `{ ...bounds }`, and no data from a caller can have one.
+// Marks the operators of queries, such as `gte`, where an author's source spells them. A query
+// refuses an operator without its mark (../guest/queries.js). A mark is a symbol, so it survives
+// `{ ...bounds }`, and no data from a caller can have one.
 //
 //   { gte: from }        becomes     { [MARK.gte]: true, gte: from }
 //   range.gte = from     becomes     Object.assign(range, { [MARK.gte]: true }).gte = from
 //
-// A range that may end up without bounds, as `{ ...(from && { gte: from }) }` does, gets the mark `range`.
+// A range that may end up without bounds, as `{ ...(from && { gte: from }) }` does, gets the mark
+// `range`.
 import type { Node, ObjectExpression } from '@babel/types'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'

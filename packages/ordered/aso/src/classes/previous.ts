@@ -1,13 +1,17 @@
-// Finds out whether a class's `onUpgrade(previous)` migrates by changing the objects inside `previous`, instead of those in `this`. That works only if
-// `this` and `previous` share their objects. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous`
-// (../guest/upgrade.js).
+// Finds out whether a class's `onUpgrade(previous)` migrates by changing the objects inside
+// `previous`, instead of those in `this`. That works only if `this` and `previous` share their
+// objects. Any other onUpgrade gets a copy, so that it can empty a field and refill it from
+// `previous` (../guest/upgrade.js).
 
 import type { Node } from '@babel/types'
 import { nameOf } from '../syntax/scopes.ts'
 import { isMember, keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './chain.ts'
 
-/** Methods that change their object. `sort` and `reverse` are left out, because code often calls them only to read in another order. */
+/**
+ * Methods that change their object. `sort` and `reverse` are left out, because code often calls
+ * them only to read in another order.
+ */
 const CHANGING = /^(?:push|pop|shift|unshift|splice|fill|set|add|delete|clear)$/
 
 export function changesPrevious(chain: readonly Declared[]): boolean {
@@ -31,7 +35,8 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
         : 'expression' in node && isPart(node.expression as Node))
     )
   }
-  // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself does not count.
+  // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself
+  // does not count.
   const isInner = (node: Node | undefined): boolean =>
     isPart(node) && !(node?.type === 'Identifier' && node.name === nameOf(previous))
   const bind = (pattern: Node | undefined): void => {
@@ -53,7 +58,8 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first)
       bind(first.params[0])
   })
-  // An onUpgrade that never uses `this` can migrate only through `previous`, perhaps in a helper that this file cannot follow.
+  // An onUpgrade that never uses `this` can migrate only through `previous`, perhaps in a helper
+  // that this file cannot follow.
   return isChanged || !usesThis
 }
 

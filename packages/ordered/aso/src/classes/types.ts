@@ -1,5 +1,6 @@
-// Resolves the name of a TypeScript type to its declarations, so that the arguments of a class's methods can be checked at run time. It
-// follows imports among the author's own files. npm packages are not read: their types are mostly generic, and could not be checked anyway.
+// Resolves the name of a TypeScript type to its declarations, so that the arguments of a class's
+// methods can be checked at run time. It follows imports among the author's own files. npm packages
+// are not read: their types are mostly generic, and could not be checked anyway.
 import type { Node, TSTypeParameter } from '@babel/types'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
@@ -22,7 +23,10 @@ export interface Scoped<T extends Node = Node> {
 }
 
 export class TypeNames {
-  /** For each module, the author's modules that it imports, by their specifiers, or their syntax errors. */
+  /**
+   * For each module, the author's modules that it imports, by their specifiers, or their syntax
+   * errors.
+   */
   readonly #imports = new Map<Module, Map<string, Module | SourceError>>()
 
   /** Reads the files that the module may take types from. */
@@ -78,7 +82,8 @@ export class TypeNames {
 
   #exported(importer: Module, from: string, name: string, way: readonly Module[]): Scoped[] {
     const module = this.#imports.get(importer)?.get(from)
-    // A faulty file matters only if a type comes from it, whose arguments would otherwise go unchecked.
+    // A faulty file matters only if a type comes from it, whose arguments would otherwise go
+    // unchecked.
     if (module instanceof SourceError) throw module
     if (module === undefined || way.includes(module)) return []
     const further = [...way, module]

@@ -1,7 +1,8 @@
-// Decides which methods of a class clients can call. If it cannot tell whether a method is public, the method is not.
+// Decides which methods of a class clients can call. If it cannot tell whether a method is public,
+// the method is not.
 //
-// The compiler of TypeScript drops `private` and `protected`. So the methods of compiled JavaScript are looked up in what it was compiled
-// from, or in its declarations (compiled.ts).
+// The compiler of TypeScript drops `private` and `protected`. So the methods of compiled JavaScript
+// are looked up in what it was compiled from, or in its declarations (compiled.ts).
 
 import type { Class, ClassMethod, Node } from '@babel/types'
 import { HANDLERS } from '@halley/model/spelling'
@@ -24,7 +25,10 @@ type Visibility = 'public' | 'default' | 'hidden' | 'unknown'
 /** One class in the chain of inheritance. */
 interface Level {
   readonly declarer: Declared
-  /** The class is JavaScript that marks none of its methods as public or hidden, so a compiler may have dropped their modifiers without a trace. */
+  /**
+   * The class is JavaScript that marks none of its methods as public or hidden, so a compiler may
+   * have dropped their modifiers without a trace.
+   */
   readonly isUnmarked?: boolean
   visibilityOf(name: string): Visibility | undefined
 }
@@ -60,7 +64,8 @@ export async function publicMethods(
       if (method?.type !== 'ClassMethod' || method.kind !== 'method') continue
       if (isStatic && !method.async) continue
       if (/^[_#]/.test(name) || name in Object.prototype) continue
-      // The methods of a package are not written for the clients of this class. Those of Halley's own base classes are.
+      // The methods of a package are not written for the clients of this class. Those of Halley's
+      // own base classes are.
       if (!sources.isOwn(path) && !isTypeScript(path) && packageOf(path) !== 'halley-dht') continue
       const visibility = level.visibilityOf(name)
       if (visibility === 'unknown') unknown.push(name)
@@ -82,7 +87,10 @@ export async function publicMethods(
   return found
 }
 
-/** Whether a method without a modifier is public. If it overrides a hidden one, it is public in TypeScript and hidden in JavaScript, with a warning. */
+/**
+ * Whether a method without a modifier is public. If it overrides a hidden one, it is public in
+ * TypeScript and hidden in JavaScript, with a warning.
+ */
 function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: Sources): boolean {
   const inherited = bases
     .map((base) => base.visibilityOf(name))
@@ -97,7 +105,10 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
   return isPublic
 }
 
-/** Warns of public methods that the class also calls itself, because their author may have meant them to be private. */
+/**
+ * Warns of public methods that the class also calls itself, because their author may have meant
+ * them to be private.
+ */
 function warnOfHelpers(declarer: Declared, found: readonly PublicMethod[], sources: Sources): void {
   const text = declarer.module.textOf(declarer.node)
   const helpers = found.flatMap(({ name, declarer: its }) =>
@@ -134,7 +145,10 @@ async function levelOf(
   return { declarer, visibilityOf }
 }
 
-/** By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no such member. */
+/**
+ * By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no
+ * such member.
+ */
 function writtenVisibility(
   { node }: Declared,
   name: string,

@@ -1,5 +1,6 @@
-// Rewrites statements such as `void this.audit()` in a class, so that a rejection of the promise only logs a warning. `void` says that the author does not
-// care how the promise ends. The rejection of any other promise that nothing awaits fails the call.
+// Rewrites statements such as `void this.audit()` in a class, so that a rejection of the promise
+// only logs a warning. `void` says that the author does not care how the promise ends. The
+// rejection of any other promise that nothing awaits fails the call.
 
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'

@@ -1,4 +1,5 @@
-// What the generated checks of arguments call (../classes/arguments.ts and ../classes/conversions.ts), in classes and in workflows.
+// What the generated checks of arguments call (../classes/arguments.ts and
+// ../classes/conversions.ts), in classes and in workflows.
 import { isRecord } from './state.js'
 
 /** @param {unknown} value @returns {value is Record<string, unknown>} */
@@ -8,7 +9,8 @@ export const isTable = (value) =>
 /** Each function returns a value that it cannot convert as it is. */
 export const fromJson = {
   /**
-   * Takes milliseconds, or the ISO text of a day or of a time with its zone. JavaScript would read February 30 as a day in March.
+   * Takes milliseconds, or the ISO text of a day or of a time with its zone. JavaScript would read
+   * February 30 as a day in March.
    * @param {string | number} value
    */
   Date(value) {
@@ -27,7 +29,8 @@ export const fromJson = {
       : value,
   /**
    * Converts one property or item, or all if there is no key.
-   * @param {Record<string, unknown>} value @param {(part: unknown) => unknown} convert @param {string} [key]
+   * @param {Record<string, unknown>} value @param {(part: unknown) => unknown} convert @param
+   *   {string} [key]
    */
   parts(value, convert, key) {
     if (Array.isArray(value) || (isTable(value) && !(value instanceof Uint8Array)))
@@ -42,7 +45,9 @@ let unknownProperty
 /** While this is set, `lacksOthers` passes every object. */
 let allowsOthers = false
 
-/** Whether an object has no properties besides these. @param {object} value @param {string[]} names */
+/**
+ * Whether an object has no properties besides these. @param {object} value @param {string[]} names
+ */
 export const lacksOthers = (value, names) => {
   for (const name in value)
     if (!names.includes(name) && !allowsOthers) {
@@ -53,8 +58,8 @@ export const lacksOthers = (value, names) => {
 }
 
 /**
- * Gives a check that walks through its arguments an allowance of its own. If only a property that their types lack is wrong, it throws an error with
- * that name.
+ * Gives a check that walks through its arguments an allowance of its own. If only a property that
+ * their types lack is wrong, it throws an error with that name.
  * @type {(check: (args: unknown[]) => number | undefined, method: string) => typeof check}
  */
 export const uncounted = (check, method) => (args) =>

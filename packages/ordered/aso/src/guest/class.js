@@ -1,12 +1,15 @@
-// Nodes only run objects with handlers such as onGet. This adapter turns an author's class into such an object, whose onGet calls the
-// methods. It is part of each class's bundle, and decides who may call what:
+// Nodes only run objects with handlers such as onGet. This adapter turns an author's class into
+// such an object, whose onGet calls the methods. It is part of each class's bundle, and decides who
+// may call what:
 //
 //   a client               calls the public methods, except those in `static senders`
 //   another object         sends messages to the methods whose `senders` list its class
-//   the run of a workflow  calls through onGet, like a client, and may also call the methods whose `senders` list its workflow
+//   the run of a workflow  calls through onGet, like a client, and may also call the methods whose
+//                          `senders` list its workflow
 //
-// A call is a get with the payload `[method, ...args]`, and the empty call `[]` asks for a description of the class. The compiler gives each
-// public method a signature (../classes/arguments.ts), which this file reads by index:
+// A call is a get with the payload `[method, ...args]`, and the empty call `[]` asks for a
+// description of the class. The compiler gives each public method a signature
+// (../classes/arguments.ts), which this file reads by index:
 //
 //   [0] the parameters as written   [1] the fewest arguments   [2] the most   [3] a check of their types, if any is needed
 /** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
@@ -30,16 +33,21 @@ const refuse = (code, message) => {
   throw Object.assign(new Error(message), { code })
 }
 
-/** A method that returns `this` replies with its public fields, also in a sandbox that hides none. @param {unknown} result @param {State} state */
+/**
+ * A method that returns `this` replies with its public fields, also in a sandbox that hides
+ * none. @param {unknown} result @param {State} state
+ */
 const shown = (result, state) =>
   result === state
     ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#'))
     : result
 
 /**
- * Reads `static senders`, from the class up through its bases. The nearest entry for a method wins. The methods that it names are deleted from
- * `methods`, so that clients cannot call them. Returns, by method, who may send it (`senders`) and its signature (`received`).
- * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {boolean} ordered
+ * Reads `static senders`, from the class up through its bases. The nearest entry for a method wins.
+ * The methods that it names are deleted from `methods`, so that clients cannot call them. Returns,
+ * by method, who may send it (`senders`) and its signature (`received`).
+ * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {boolean}
+ *   ordered
  */
 function readSenders(Class, name, methods, ordered) {
   /** @type {Record<string, string[]>} */
@@ -54,14 +62,16 @@ function readSenders(Class, name, methods, ordered) {
       )
     for (const [method, classes] of Object.entries(listed)) {
       if (senders[method]) continue
-      // A base class may list a method that is not public in this class. That has no signature, and so takes any arguments.
+      // A base class may list a method that is not public in this class. That has no signature, and
+      // so takes any arguments.
       if (Owner === Class ? !methods[method] : typeof Class.prototype[method] !== 'function')
         throw new TypeError(`${name}.senders names ${method}, which is not a public method`)
       if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
         throw new TypeError(
           `${name}.senders.${method} must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects`
         )
-      // An always-writable class may hide an inherited list behind an empty one. Nobody can then reach the inherited list's methods.
+      // An always-writable class may hide an inherited list behind an empty one. Nobody can then
+      // reach the inherited list's methods.
       if (!ordered && listed === Class.senders)
         throw new TypeError(`${name} has senders, but only ordered classes take messages`)
       senders[method] = classes
@@ -72,7 +82,10 @@ function readSenders(Class, name, methods, ordered) {
   return { senders, received }
 }
 
-/** The handlers that create, replace and upgrade the state. @param {AuthorClass} Class @param {DeclaredFields} declared */
+/**
+ * The handlers that create, replace and upgrade the state. @param {AuthorClass} Class @param
+ * {DeclaredFields} declared
+ */
 function stateHandlersOf(Class, declared) {
   const own = Class.prototype
   const migrating = migrationHooksOf(Class)
@@ -81,7 +94,8 @@ function stateHandlersOf(Class, declared) {
     onPut(caller) {
       showPrivateFields()
       replaceFields(this, constructFields(Class))
-      // A new instance has no rows to migrate, so MIGRATIONS_FIELD marks all migrations as done. Without migrations this does nothing, and `adapt` is absent.
+      // A new instance has no rows to migrate, so MIGRATIONS_FIELD marks all migrations as done.
+      // Without migrations this does nothing, and `adapt` is absent.
       migrating.created(this)
       if (!own.onPut) return
       const valued = Object.keys(this).filter(
@@ -115,9 +129,10 @@ function stateHandlersOf(Class, declared) {
 }
 
 /**
- * Names the argument that has failed its check. For an object it names the field too: the check runs again on a proxy, and the last field
- * that it reads is the wrong one.
- * Nodes tell what a bundle means by this function, so its name must stay (dht/model/src/old-data/meaning.ts).
+ * Names the argument that has failed its check. For an object it names the field too: the check
+ * runs again on a proxy, and the last field that it reads is the wrong one.
+ * Nodes tell what a bundle means by this function, so its name must stay
+ * (dht/model/src/old-data/meaning.ts).
  * @param {Signature} signature @param {unknown[]} args @param {number} index
  */
 function wrongPart(signature, args, index) {
@@ -142,7 +157,10 @@ function wrongPart(signature, args, index) {
   return last === undefined || hasListed ? parameter : `the field ${last} of ${parameter}`
 }
 
-/** @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {DeclaredFields} fields */
+/**
+ * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param
+ *   {DeclaredFields} fields
+ */
 export function adapt(Class, name, methods, fields) {
   const own = Class.prototype
   const { ordered = !own.onMerge } = Class
@@ -150,12 +168,15 @@ export function adapt(Class, name, methods, fields) {
   const { senders, received } = readSenders(Class, name, methods, ordered)
 
   /**
-   * Every call pays for this function, so it reads the signature by index: destructuring an array takes many instructions.
-   * @param {State} state @param {string} method @param {Signature} signature @param {unknown[]} args
+   * Every call pays for this function, so it reads the signature by index: destructuring an array
+   * takes many instructions.
+   * @param {State} state @param {string} method @param {Signature} signature @param {unknown[]}
+   *   args
    */
   const run = (state, method, signature, args) => {
     while (args.length > signature[2] && args.at(-1) === undefined) args.pop()
-    // Undefined if the arguments fit, -1 if their number is wrong, and otherwise the index of the first one with a wrong type.
+    // Undefined if the arguments fit, -1 if their number is wrong, and otherwise the index of the
+    // first one with a wrong type.
     const wrong =
       args.length < signature[1] || args.length > signature[2] ? -1 : signature[3]?.(args)
     if (wrong !== undefined) {
@@ -169,7 +190,10 @@ export function adapt(Class, name, methods, fields) {
       : shown(result, state)
   }
 
-  /** The signature of a method with senders, if they include the workflow of the run that calls. @param {string} method @param {Caller} caller */
+  /**
+   * The signature of a method with senders, if they include the workflow of the run that
+   * calls. @param {string} method @param {Caller} caller
+   */
   const forRun = (method, { object }) =>
     object &&
     senders[method]?.some((one) => one === '*' || object.startsWith(one + '/')) &&
@@ -177,9 +201,11 @@ export function adapt(Class, name, methods, fields) {
 
   /** @type {Handlers} */
   const object = {
-    // The sandbox gives the state this prototype. So `this` is an instance of the class in every handler, and nothing is copied.
+    // The sandbox gives the state this prototype. So `this` is an instance of the class in every
+    // handler, and nothing is copied.
     [Symbol.for('halley.prototype')]: own,
-    // The sandbox then warns of instances of other classes that lose their methods or private fields, and an unhandled rejection fails the call.
+    // The sandbox then warns of instances of other classes that lose their methods or private
+    // fields, and an unhandled rejection fails the call.
     [Symbol.for('halley.strict')]: true,
     [Symbol.for('halley.refusesOptions')]: true,
     // The sandbox hides these fields, and any others whose names begin with `#` (privates.js).

@@ -1,4 +1,5 @@
-// What a bundle needs for fields that merge by themselves. The sandbox has the types (sandbox/src/guest/crdt), and ../classes/crdt.ts finds the fields of a class.
+// What a bundle needs for fields that merge by themselves. The sandbox has the types
+// (sandbox/src/guest/crdt), and ../classes/crdt.ts finds the fields of a class.
 /** @import { AuthorClass, Handlers } from './types.js' */
 
 const CRDT_KEY = /* @__PURE__ */ Symbol.for('halley.crdt')
@@ -16,7 +17,8 @@ export function addDefaultMerge({ prototype }) {
 
 /**
  * Names the fields for the sandbox.
- * @param {Handlers} object @param {Record<string, () => unknown>} initialisers of the typed fields @param {string[]} names of all fields
+ * @param {Handlers} object @param {Record<string, () => unknown>} initialisers of the typed
+ *   fields @param {string[]} names of all fields
  */
 export function withCrdtFields(object, initialisers, names) {
   return Object.assign(object, { [CRDT_KEY]: initialisers, [Symbol.for('halley.fields')]: names })

@@ -1,15 +1,20 @@
-// The built-ins of explicit resource management, which the sandbox's engine lacks: the two stacks, `SuppressedError`, and the disposal of iterators. A bundle
-// that may need them gets this script in front of its code (../bundle/bundle.ts).
+// The built-ins of explicit resource management, which the sandbox's engine lacks: the two stacks,
+// `SuppressedError`, and the disposal of iterators. A bundle that may need them gets this script in
+// front of its code (../bundle/bundle.ts).
 
 /** @typedef {{ thrown: unknown } | undefined} Failure */
 
-// biome-ignore lint/suspicious/noShadowRestrictedNames: the bundle may declare these names, and has not initialised them yet
+// biome-ignore lint/suspicious/noShadowRestrictedNames: the bundle may declare these names, and has
+// not initialised them yet
 const { Error, Object, Promise, Reflect, ReferenceError, Symbol, TypeError } = globalThis
 const { dispose, asyncDispose } = /** @type {Record<string, symbol>} */ (
   /** @type {unknown} */ (Symbol)
 )
 
-/** Defines properties as built-ins have them: not enumerable. @param {object} owner @param {Record<PropertyKey, unknown>} properties */
+/**
+ * Defines properties as built-ins have them: not enumerable. @param {object} owner @param
+ * {Record<PropertyKey, unknown>} properties
+ */
 const hide = (owner, properties) => {
   for (const key of Reflect.ownKeys(properties))
     Object.defineProperty(owner, key, {
@@ -19,7 +24,10 @@ const hide = (owner, properties) => {
     })
 }
 
-/** Not a class, because it can be called without `new`. @param {unknown} error @param {unknown} suppressed @param {unknown} message @returns {Error} */
+/**
+ * Not a class, because it can be called without `new`. @param {unknown} error @param {unknown}
+ * suppressed @param {unknown} message @returns {Error}
+ */
 function SuppressedError(error, suppressed, message) {
   const made = Reflect.construct(Error, [message], new.target ?? SuppressedError)
   hide(made, { error, suppressed })
@@ -36,7 +44,10 @@ const needFunction = (task) => {
   return task
 }
 
-/** A later error hides the earlier one, and keeps it as `suppressed`. @type {(earlier: Failure, error: unknown) => Failure} */
+/**
+ * A later error hides the earlier one, and keeps it as `suppressed`. @type {(earlier: Failure,
+ * error: unknown) => Failure}
+ */
 const failedWith = (earlier, error) => ({
   thrown: earlier
     ? SuppressedError(error, earlier.thrown, 'An error was suppressed during disposal')

@@ -1,4 +1,5 @@
-// Lets a class answer HTTP (../classes/http.ts): replaces its `onRequest` by a public method that takes and returns values.
+// Lets a class answer HTTP (../classes/http.ts): replaces its `onRequest` by a public method that
+// takes and returns values.
 /** @import { AuthorClass, Prototype, Signatures } from './types.js' */
 import { HTTP_METHOD } from './host.js'
 
@@ -7,7 +8,8 @@ export function withHttp(Class, methods) {
   const own = Class.prototype
   if (typeof own.onRequest !== 'function')
     throw new TypeError('a class with static http needs a method onRequest(request)')
-  // The bundler looks for this symbol, and then asks the sandbox for `Request` and its relatives (../bundle/globals.ts).
+  // The bundler looks for this symbol, and then asks the sandbox for `Request` and its relatives
+  // (../bundle/globals.ts).
   Class[Symbol.for('halley.http')] = true
   delete methods.onRequest
   // A signature (class.js): exactly one argument, of any type.

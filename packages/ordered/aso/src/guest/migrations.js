@@ -1,14 +1,24 @@
-// Runs the migrations of a class (../migrations.ts), a few rows in each event. The progress is a hidden field of the instance, and a timer takes
-// the next batch. Both commit with the rows of each batch, so a crash repeats nothing and skips nothing. The node guards the field against
-// other handlers (dht/objects/src/events/migrations.ts).
+// Runs the migrations of a class (../migrations.ts), a few rows in each event. The progress is a
+// hidden field of the instance, and a timer takes the next batch. Both commit with the rows of each
+// batch, so a crash repeats nothing and skips nothing. The node guards the field against other
+// handlers (dht/objects/src/events/migrations.ts).
 /** @import { MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD } from './host.js'
 import { defineField, hideProgress } from './state.js'
 
-/** @typedef {{ prefix?: string, start?: string, end?: string, batch?: number, each(row: object, state: State): unknown }} Migration */
-/** @typedef {Record<string, true | string>} Progress for each migration: true if it is finished, or else the last key that it has taken, if any */
+/**
+ * @typedef {{ prefix?: string, start?: string, end?: string, batch?: number, each(row: object,
+ *   state: State): unknown }} Migration
+ */
+/**
+ * @typedef {Record<string, true | string>} Progress for each migration: true if it is finished, or
+ *   else the last key that it has taken, if any
+ */
 
-/** A batch ends when it has read this much, which leaves most of an event's limits to `each`. Four rows of the largest size fit. */
+/**
+ * A batch ends when it has read this much, which leaves most of an event's limits to `each`. Four
+ * rows of the largest size fit.
+ */
 const MIGRATION_STEP_BYTES = 200_000
 
 /** @param {unknown} value */
@@ -32,7 +42,8 @@ function checkMigration(name, migration) {
 }
 
 /**
- * The next rows. Undefined if they are more than one event may read, which ends the batch; the next begins with a page of four.
+ * The next rows. Undefined if they are more than one event may read, which ends the batch; the next
+ * begins with a page of four.
  * @param {Migration} migration @param {unknown} after @param {number} limit
  */
 function pageOfMigration({ prefix, start, end }, after, limit) {

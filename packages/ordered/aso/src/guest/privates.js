@@ -1,5 +1,7 @@
-// The `#private` members of an author's class. The compiler turns `this.#role` into `this[key]` (../classes/fields.ts), and the key is a symbol, so a
-// caller can neither name nor list it. A stored state has the field as '#role', and the sandbox converts (sandbox/src/guest/bootstrap/privates.js).
+// The `#private` members of an author's class. The compiler turns `this.#role` into `this[key]`
+// (../classes/fields.ts), and the key is a symbol, so a caller can neither name nor list it. A
+// stored state has the field as '#role', and the sandbox converts
+// (sandbox/src/guest/bootstrap/privates.js).
 /** @import { Method, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
 
@@ -26,7 +28,10 @@ export const keyOfMember = (name) => /** @type {string} */ (privateMethodKeys.ge
 /** The names of the private methods and accessors. */
 export const privateMethodNames = () => [...privateMethodKeys.keys()]
 
-/** Whether the sandbox hides the fields of this bundle. It does not for one that reaches them by name. */
+/**
+ * Whether the sandbox hides the fields of this bundle. It does not for one that reaches them by
+ * name.
+ */
 let wasHidden = false
 
 /** Gives `this` its stored form. */
@@ -36,7 +41,9 @@ export const showPrivateFields = () => {
 
 export const hidePrivateFields = () => switchOfSandbox()?.(true)
 
-/** An instance that its constructor has made, in the form of a stored state. @param {State} instance */
+/**
+ * An instance that its constructor has made, in the form of a stored state. @param {State} instance
+ */
 export const storedFormOf = (instance) => {
   const made = [...privateFieldKeys].filter(([, key]) =>
     Object.prototype.propertyIsEnumerable.call(instance, key)
@@ -46,7 +53,10 @@ export const storedFormOf = (instance) => {
   return /** @type {State} */ (Object.fromEntries([...Object.entries(instance), ...fields]))
 }
 
-/** Lets `state.#role` reach the field in a stored state, such as the `previous` of onUpgrade. @param {State} state */
+/**
+ * Lets `state.#role` reach the field in a stored state, such as the `previous` of onUpgrade. @param
+ * {State} state
+ */
 export const linkPrivateFields = (state) => {
   for (const [name, key] of privateFieldKeys) {
     /** @param {unknown} value */
@@ -58,9 +68,11 @@ export const linkPrivateFields = (state) => {
 }
 
 /**
- * Prepares `this`, in its stored form, for onUpgrade or onMerge. They may copy private fields from stored states by name, as with
- * `Object.assign(this, previous)`, so the fields keep their names, and are only not enumerable.
- * Returns a function for the end of the hook, which completes its result: an object in place of `this` keeps the private fields that it lacks.
+ * Prepares `this`, in its stored form, for onUpgrade or onMerge. They may copy private fields from
+ * stored states by name, as with `Object.assign(this, previous)`, so the fields keep their names,
+ * and are only not enumerable.
+ * Returns a function for the end of the hook, which completes its result: an object in place of
+ * `this` keeps the private fields that it lacks.
  * @param {State} state
  * @returns {(result: unknown) => unknown}
  */

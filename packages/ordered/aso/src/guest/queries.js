@@ -1,15 +1,22 @@
-// Runs the query functions of a class: its public `static async` methods. Only the bundle of a class with indexes has this code.
+// Runs the query functions of a class: its public `static async` methods. Only the bundle of a
+// class with indexes has this code.
 //
-// The client's node runs a function as a get of the key `CLASS/`, which no instance has (ordered/classes/src/queries/run.ts). `query` and `count`
-// reach that node as `comet.get`, so the run is suspended like any handler that waits.
+// The client's node runs a function as a get of the key `CLASS/`, which no instance has
+// (ordered/classes/src/queries/run.ts). `query` and `count` reach that node as `comet.get`, so the
+// run is suspended like any handler that waits.
 //
-// A run for many watchers is not told who they are. Its state lists the `hidden` properties of the caller. If the function asks for one of
-// them, the reply names it in `needs` instead of a `value`, and the node runs the function for each user.
+// A run for many watchers is not told who they are. Its state lists the `hidden` properties of the
+// caller. If the function asks for one of them, the reply names it in `needs` instead of a `value`,
+// and the node runs the function for each user.
 //
-// This module imports nothing, because that would change the order of modules, and so the hash, of bundles that do not use it.
+// This module imports nothing, because that would change the order of modules, and so the hash, of
+// bundles that do not use it.
 /** @import { AuthorClass, Description, Handlers, Method, Signatures, State } from './types.js' */
 
-/** @typedef {(Class: object | undefined, index: string, range?: { where?: object, filter?: object }) => Promise<unknown>} Query */
+/**
+ * @typedef {(Class: object | undefined, index: string, range?: { where?: object, filter?: object })
+ *   => Promise<unknown>} Query
+ */
 
 /**
  * The query function that is running. `needs` collects the hidden properties that it has asked for.
@@ -35,10 +42,16 @@ const misfit = (why) => coded('REQUEST_INVALID', `the query does not fit the ind
 
 const QUERY_OPERATORS = ['gt', 'gte', 'lt', 'lte', 'prefix', 'in', 'not']
 
-/** Whether the author's source spells this operator of the object (../classes/operators.ts). @param {object} object @param {string} operator */
+/**
+ * Whether the author's source spells this operator of the object (../classes/operators.ts). @param
+ * {object} object @param {string} operator
+ */
 const isSpelled = (object, operator) => Symbol.for(`halley.operator.${operator}`) in object
 
-/** Refuses an object in place of a value, unless it is a condition that the author has written. @param {string} field @param {unknown} wanted */
+/**
+ * Refuses an object in place of a value, unless it is a condition that the author has
+ * written. @param {string} field @param {unknown} wanted
+ */
 const checkSpelled = (field, wanted) => {
   if (
     typeof wanted !== 'object' ||
@@ -61,7 +74,8 @@ const checkSpelled = (field, wanted) => {
 }
 
 /**
- * The node would not see what is undefined, and a caller without a user would get everybody's entries. Nor can it tell who has written an operator.
+ * The node would not see what is undefined, and a caller without a user would get everybody's
+ * entries. Nor can it tell who has written an operator.
  * @param {object | undefined} conditions @param {string} option
  */
 const checkConditions = (conditions, option) => {
@@ -118,10 +132,16 @@ export const count = (Class, index, range) =>
     return count
   })
 
-/** Replaces the caller by a proxy that throws when a hidden property is used, and adds that to `needs`. @param {Caller} caller @param {string[]} hidden @param {string[]} needs */
+/**
+ * Replaces the caller by a proxy that throws when a hidden property is used, and adds that to
+ * `needs`. @param {Caller} caller @param {string[]} hidden @param {string[]} needs
+ */
 const hide = (caller, hidden, needs) => {
   const names = /** @type {const} */ (['get', 'has', 'ownKeys', 'getOwnPropertyDescriptor'])
-  /** @type {(name: (typeof names)[number]) => (target: Caller, property: PropertyKey, ...rest: []) => unknown} */
+  /**
+   * @type {(name: (typeof names)[number]) => (target: Caller, property: PropertyKey, ...rest: [])
+   *   => unknown}
+   */
   const trap =
     (name) =>
     (target, property, ...rest) => {

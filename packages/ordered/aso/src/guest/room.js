@@ -1,17 +1,21 @@
-// What a bundle gets for `Room` (../rooms/room.ts), and the adapter that runs a room's hooks. It reaches the connections and sends broadcasts
-// through a second collection of rows (ordered/class-model/src/rooms.ts). A bundle without a room keeps none of this code.
+// What a bundle gets for `Room` (../rooms/room.ts), and the adapter that runs a room's hooks. It
+// reaches the connections and sends broadcasts through a second collection of rows
+// (ordered/class-model/src/rooms.ts). A bundle without a room keeps none of this code.
 //
-// A connection's row is in CONNECTIONS_TABLE, or in LEAVING_TABLE between `disconnect` and its `onLeave`. A row with `graceMs` is "away": its
-// client is gone, and its grace period is running. A put under the empty key is a broadcast. The node sends these calls for a connection:
+// A connection's row is in CONNECTIONS_TABLE, or in LEAVING_TABLE between `disconnect` and its
+// `onLeave`. A row with `graceMs` is "away": its client is gone, and its grace period is running. A
+// put under the empty key is a broadcast. The node sends these calls for a connection:
 //
 //   join    [JOIN_METHOD, ...args]                 admits it
 //   leave   [LEAVE_METHOD, reason, mayBeginGrace]  removes it, or marks it as away
 //   emit    [JOIN_METHOD, ...args]                 checks that `onJoin` would still admit it
 //   other   [method, ...args]                      an ordinary call, made as the connection's user
 //
-// The ids of the connections that one client opens in turn begin alike. That prefix is its session, of which a room has at most one connection.
-// A join replaces the away connection of its session, or else of its user. If the users are equal, `onLeave` gets the new connection as `successor`.
-// In a row, `gateway` is the client's node, `isListed` says that other clients see it, `message` is that of `disconnect`, and `reason` is why it is away.
+// The ids of the connections that one client opens in turn begin alike. That prefix is its session,
+// of which a room has at most one connection. A join replaces the away connection of its session,
+// or else of its user. If the users are equal, `onLeave` gets the new connection as `successor`. In
+// a row, `gateway` is the client's node, `isListed` says that other clients see it, `message` is
+// that of `disconnect`, and `reason` is why it is away.
 /** @import { AuthorClass, Description, Handlers, Signatures, State } from './types.js' */
 import {
   CONNECTIONS_TABLE,
@@ -26,9 +30,18 @@ import {
   SESSION_CHARACTERS
 } from './host.js'
 
-/** @typedef {Pick<Caller, 'user' | 'claims' | 'address'> & { id: string, info?: unknown }} Connection as the author sees it */
-/** @typedef {Connection & { gateway?: string, joinedAt: number, isListed: boolean, message?: unknown, graceMs?: number, reason?: unknown }} StoredConnection */
-/** @typedef {Caller & { connection?: { id: string, event?: 'join' | 'leave' | 'emit' } }} RoomCaller the node adds the connection of the event */
+/**
+ * @typedef {Pick<Caller, 'user' | 'claims' | 'address'> & { id: string, info?: unknown }}
+ *   Connection as the author sees it
+ */
+/**
+ * @typedef {Connection & { gateway?: string, joinedAt: number, isListed: boolean, message?:
+ *   unknown, graceMs?: number, reason?: unknown }} StoredConnection
+ */
+/**
+ * @typedef {Caller & { connection?: { id: string, event?: 'join' | 'leave' | 'emit' } }} RoomCaller
+ *   the node adds the connection of the event
+ */
 
 /**
  * @typedef {object} RoomRows what each method of the rows returns
@@ -44,7 +57,10 @@ function roomError(code, message) {
   return Object.assign(new Error(message), { code })
 }
 
-/** @template {keyof RoomRows} Name @param {Name} method @param {unknown} [key] @param {unknown} [value] */
+/**
+ * @template {keyof RoomRows} Name @param {Name} method @param {unknown} [key] @param {unknown}
+ *   [value]
+ */
 function roomRows(method, key, value) {
   const rows = globalThis.comet[Symbol.for('halley.room')]
   return /** @type {RoomRows[Name]} */ (rows(method, key, value))
@@ -72,7 +88,8 @@ function connectionIds(audience) {
 }
 
 /**
- * The event's own connection is kept beside its caller, because the variables of a class with a cache outlive the event.
+ * The event's own connection is kept beside its caller, because the variables of a class with a
+ * cache outlive the event.
  * @type {WeakMap<object, Connection>}
  */
 const roomCallers = /* @__PURE__ */ new WeakMap()
@@ -100,7 +117,10 @@ const roomContext = {
     const stored = roomRows('get', CONNECTIONS_TABLE + connectionId(id).slice(0, 64))
     return stored && shownConnection(stored)
   },
-  /** @param {unknown} name @param {unknown} value @param {{ to?: Audience, except?: Audience }} options */
+  /**
+   * @param {unknown} name @param {unknown} value @param {{ to?: Audience, except?: Audience }}
+   *   options
+   */
   broadcast(name, value, options = {}) {
     if (typeof name !== 'string')
       throw new TypeError('broadcast() needs the name of the event, which is text')
@@ -175,7 +195,10 @@ function textOf(info) {
   )
 }
 
-/** A call through a connection is made by the user who has joined. @param {Caller} caller @param {Connection} connection */
+/**
+ * A call through a connection is made by the user who has joined. @param {Caller} caller @param
+ * {Connection} connection
+ */
 function actAsConnection(caller, connection) {
   roomCallers.set(caller, connection)
   if (caller.user !== undefined || connection.user === undefined) return
@@ -183,18 +206,27 @@ function actAsConnection(caller, connection) {
   if (connection.claims) caller.claims = connection.claims
 }
 
-/** For the one event that runs the hooks of two connections. @param {Caller} caller @param {Omit<Connection, 'id'>} connection */
+/**
+ * For the one event that runs the hooks of two connections. @param {Caller} caller @param
+ * {Omit<Connection, 'id'>} connection
+ */
 function actAsUser(caller, connection) {
   for (const name of /** @type {const} */ (['user', 'claims', 'address']))
     if (connection[name] === undefined) delete caller[name]
     else Object.assign(caller, { [name]: connection[name] })
 }
 
-/** Wraps each value that onJoin returns (../classes/joins.ts). @param {unknown} value @returns {unknown} */
+/**
+ * Wraps each value that onJoin returns (../classes/joins.ts). @param {unknown} value @returns
+ * {unknown}
+ */
 export const joinVerdict = (value) =>
   value instanceof Promise ? value.then(joinVerdict) : (value ?? null)
 
-/** @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers} adapt */
+/**
+ * @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers}
+ *   adapt
+ */
 export function withRoom(Class, methods, adapt) {
   const own = Class.prototype
   const signature = methods.onJoin
@@ -226,8 +258,9 @@ export function withRoom(Class, methods, adapt) {
     })
 
   /**
-   * Returns false if the join has to be repeated, because the earlier connection of its session is yet to leave. Returns true if the room
-   * has a grace period. A connection whose client has been away leaves in the same event, so it stays if `onJoin` refuses.
+   * Returns false if the join has to be repeated, because the earlier connection of its session is
+   * yet to leave. Returns true if the room has a grace period. A connection whose client has been
+   * away leaves in the same event, so it stays if `onJoin` refuses.
    * @param {State} state @param {Caller} caller @param {string} id @param {unknown[]} args
    */
   const join = (state, caller, id, args) => {
@@ -252,7 +285,8 @@ export function withRoom(Class, methods, adapt) {
     }
     const connection = shownConnection(stored)
     const all = [connection, ...args]
-    // A signature is [parameters, fewest arguments, most arguments, check], and its check returns undefined if the types fit (class.js).
+    // A signature is [parameters, fewest arguments, most arguments, check], and its check returns
+    // undefined if the types fit (class.js).
     if (signature && (all.length < signature[1] || signature[3]?.(all) !== undefined))
       throw roomError(
         'ARGUMENTS_INVALID',
@@ -269,7 +303,10 @@ export function withRoom(Class, methods, adapt) {
     })
   }
 
-  /** @param {State} state @param {Caller} caller @param {string} id @param {unknown} reason @param {Connection} [successor] */
+  /**
+   * @param {State} state @param {Caller} caller @param {string} id @param {unknown} reason @param
+   *   {Connection} [successor]
+   */
   const leave = (state, caller, id, reason, successor) => {
     const joined = roomRows('get', CONNECTIONS_TABLE + id)
     const stored = joined ?? roomRows('get', LEAVING_TABLE + id)
@@ -283,11 +320,14 @@ export function withRoom(Class, methods, adapt) {
   }
 
   /**
-   * Runs the hooks of a reconnect, and throws unless the client is admitted with the same info. The node discards all changes.
-   * @param {State} state @param {Caller} caller @param {StoredConnection} stored @param {unknown[]} args
+   * Runs the hooks of a reconnect, and throws unless the client is admitted with the same info. The
+   * node discards all changes.
+   * @param {State} state @param {Caller} caller @param {StoredConnection} stored @param {unknown[]}
+   *   args
    */
   const check = (state, caller, { info, ...stored }, args) => {
-    // With a grace period, the class moves what it keeps under one id to that of the successor. So the check needs a second id, and reverses the first.
+    // With a grace period, the class moves what it keeps under one id to that of the successor. So
+    // the check needs a second id, and reverses the first.
     const next = graceMs > 0 ? { ...stored, id: [...stored.id].reverse().join('') } : stored
     const connection = shownConnection(next)
     Object.assign(caller, { watching: true })
@@ -308,7 +348,10 @@ export function withRoom(Class, methods, adapt) {
     )
   }
 
-  /** Begins the grace period of a connection that has not left on purpose. Returns whether it has one. @param {string} id @param {unknown} reason */
+  /**
+   * Begins the grace period of a connection that has not left on purpose. Returns whether it has
+   * one. @param {string} id @param {unknown} reason
+   */
   const beginGrace = (id, reason) => {
     const stored =
       graceMs > 0 && reason !== 'left' ? roomRows('get', CONNECTIONS_TABLE + id) : undefined

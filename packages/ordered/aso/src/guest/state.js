@@ -1,4 +1,5 @@
-// Builds and replaces the state of an instance, for the handlers that create, update (class.js) and upgrade it (upgrade.js).
+// Builds and replaces the state of an instance, for the handlers that create, update (class.js) and
+// upgrade it (upgrade.js).
 /** @import { AuthorClass, MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD, WARNING_PREFIX } from './host.js'
 import { storedFormOf } from './privates.js'
@@ -11,7 +12,10 @@ export const isRecord = (value) =>
 export const invalidState = (message) =>
   Object.assign(new Error(message), { code: 'VALUE_INVALID' })
 
-/** Sets a field without running a setter of the class. @param {State} state @param {string} field @param {unknown} value */
+/**
+ * Sets a field without running a setter of the class. @param {State} state @param {string}
+ * field @param {unknown} value
+ */
 export const defineField = (state, field, value) =>
   Object.defineProperty(state, field, {
     value,
@@ -20,7 +24,10 @@ export const defineField = (state, field, value) =>
     configurable: true
   })
 
-/** Keeps the progress of migrations out of `Object.keys` and `{ ...this }`, as the sandbox does in other events. @param {State} state @param {unknown} value */
+/**
+ * Keeps the progress of migrations out of `Object.keys` and `{ ...this }`, as the sandbox does in
+ * other events. @param {State} state @param {unknown} value
+ */
 export const hideProgress = (state, value) =>
   Object.defineProperty(state, MIGRATIONS_FIELD, {
     value,
@@ -35,7 +42,10 @@ export const replaceFields = (state, fields) => {
   for (const field of Object.keys(fields)) defineField(state, field, fields[field])
 }
 
-/** Continues with the result of a hook, which may be async. @param {unknown} result @param {(result: unknown) => unknown} finish */
+/**
+ * Continues with the result of a hook, which may be async. @param {unknown} result @param {(result:
+ * unknown) => unknown} finish
+ */
 export const afterHook = (result, finish) =>
   result instanceof Promise ? result.then(finish) : finish(result)
 
@@ -48,7 +58,10 @@ export const logWarning = (text) => {
   }
 }
 
-/** Whether the source of the class, or of a base class, contains the text. @param {unknown} Class @param {string} text @returns {boolean} */
+/**
+ * Whether the source of the class, or of a base class, contains the text. @param {unknown}
+ * Class @param {string} text @returns {boolean}
+ */
 export const classMentions = (Class, text) =>
   typeof Class === 'function' &&
   (Function.prototype.toString.call(Class).includes(text) ||
@@ -70,7 +83,10 @@ export const constructFields = (Class) => {
   return fields
 }
 
-/** What a hook has returned, if it can be the state or a decision. @param {string} hook @param {unknown} result */
+/**
+ * What a hook has returned, if it can be the state or a decision. @param {string} hook @param
+ * {unknown} result
+ */
 export const checkedResult = (hook, result) => {
   if (result === undefined || result === null || isRecord(result)) return result
   throw invalidState(
@@ -78,7 +94,10 @@ export const checkedResult = (hook, result) => {
   )
 }
 
-/** @param {string} hook @param {State} state @param {string[]} valued the fields that must not be undefined */
+/**
+ * @param {string} hook @param {State} state @param {string[]} valued the fields that must not be
+ *   undefined
+ */
 export const checkDefined = (hook, state, valued) => {
   const field = valued.find((field) => Object.hasOwn(state, field) && state[field] === undefined)
   if (field === undefined) return

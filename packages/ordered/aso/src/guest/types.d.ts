@@ -1,5 +1,5 @@
-// What the adapters of this folder know of an author's class, and what they make of it. The sandbox declares `comet`, `Caller` and
-// `Signature` (sandbox/src/guest/globals.d.ts).
+// What the adapters of this folder know of an author's class, and what they make of it. The sandbox
+// declares `comet`, `Caller` and `Signature` (sandbox/src/guest/globals.d.ts).
 
 /** The fields of an instance. */
 export type State = Record<string, unknown>
@@ -33,7 +33,10 @@ export interface DeclaredFields {
   initialised?: string[]
   /** The `#private` ones. */
   privates?: string[]
-  /** Whether onUpgrade relies on `this` and `previous` sharing their objects (../classes/previous.ts). */
+  /**
+   * Whether onUpgrade relies on `this` and `previous` sharing their objects
+   * (../classes/previous.ts).
+   */
   isShared?: boolean
 }
 

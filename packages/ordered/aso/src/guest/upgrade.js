@@ -1,17 +1,23 @@
-// The onUpgrade of a compiled class. A node upgrades an instance in two kinds of runs, which have different payloads (dht/objects/src/events/upgrade-plan.ts):
+// The onUpgrade of a compiled class. A node upgrades an instance in two kinds of runs, which have
+// different payloads (dht/objects/src/events/upgrade-plan.ts):
 //
-//   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial values, and drops all effects.
-//   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous state if the author has an onUpgrade.
-//                     Gives the `added` fields their initial values, moves the `renamed` ones (as from `count` to `#count`), and runs that onUpgrade.
+//   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial
+//                     values, and drops all effects.
+//   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous
+//                     state if the author has an onUpgrade. Gives the `added` fields their initial
+//                     values, moves the `renamed` ones (as from `count` to `#count`), and runs that
+//                     onUpgrade.
 //
-// `halley try` sends no payload. The constructor then runs in the upgrade itself, and only `optional` tells
-// which of the absent fields are not new.
+// `halley try` sends no payload. The constructor then runs in the upgrade itself, and only
+// `optional` tells which of the absent fields are not new.
 //
-// `declared` is what the compiler has found: the fields that may be absent (`optional`), those that get an initial value (`initialised`), and whether
-// the author's onUpgrade relies on `this` and `previous` sharing their objects (`isShared`). MIGRATIONS_FIELD holds the progress of the rows' migrations.
+// `declared` is what the compiler has found: the fields that may be absent (`optional`), those that
+// get an initial value (`initialised`), and whether the author's onUpgrade relies on `this` and
+// `previous` sharing their objects (`isShared`). MIGRATIONS_FIELD holds the progress of the rows'
+// migrations.
 //
-// This module is also linked into stored bundles (../old-data/construction.ts), so it follows the rules of
-// dht/model/src/link.ts.
+// This module is also linked into stored bundles (../old-data/construction.ts), so it follows the
+// rules of dht/model/src/link.ts.
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */
 import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'
 import {
@@ -36,7 +42,10 @@ import {
   replaceFields
 } from './state.js'
 
-/** @typedef {Record<'fields' | 'added' | 'lost', string[]> & { renamed: [from: string, to: string][], converted?: string[], unkept?: string[] }} UpgradePlan */
+/**
+ * @typedef {Record<'fields' | 'added' | 'lost', string[]> & { renamed: [from: string, to:
+ *   string][], converted?: string[], unkept?: string[] }} UpgradePlan
+ */
 
 /** @type {<Value>(value: Value) => Value} */
 const copyOfValue = (value) => {
@@ -72,7 +81,8 @@ const classMember = (Class, name) => {
 }
 
 /**
- * Makes the state that of a new instance, and reports its fields as `ClassFields` (upgrade-plan.ts), in which `valued` ones have an initial value.
+ * Makes the state that of a new instance, and reports its fields as `ClassFields`
+ * (upgrade-plan.ts), in which `valued` ones have an initial value.
  * @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state
  */
 const answerTrial = (Class, { optional, initialised }, state) => {
@@ -82,7 +92,8 @@ const answerTrial = (Class, { optional, initialised }, state) => {
   try {
     fields = constructFields(Class)
   } catch (error) {
-    // A constructor may need a signed-in caller, which a sweep is not. That matters only if the instance needs an initial value.
+    // A constructor may need a signed-in caller, which a sweep is not. That matters only if the
+    // instance needs an initial value.
     if (!initialised) throw error
     failure = 'the constructor threw ' + error
   }
@@ -117,8 +128,8 @@ const answerTrial = (Class, { optional, initialised }, state) => {
 }
 
 /**
- * A stored field would hide the method or accessor that now has its name. A setter takes its value here. Returns the other such fields, whose
- * values the author's onUpgrade has to take.
+ * A stored field would hide the method or accessor that now has its name. A setter takes its value
+ * here. Returns the other such fields, whose values the author's onUpgrade has to take.
  * @param {AuthorClass} Class @param {State} state @param {UpgradePlan} plan
  */
 const findHidingFields = (Class, state, { fields, renamed }) => {
@@ -137,7 +148,8 @@ const findHidingFields = (Class, state, { fields, renamed }) => {
 
 /**
  * Removes a field that hides a member, unless its value would be lost.
- * @param {AuthorClass} Class @param {State} state @param {string} name @param {boolean} wasRead by the author's onUpgrade
+ * @param {AuthorClass} Class @param {State} state @param {string} name @param {boolean} wasRead by
+ *   the author's onUpgrade
  */
 const removeHidingField = (Class, state, name, wasRead) => {
   const value = state[name]
@@ -155,8 +167,9 @@ const removeHidingField = (Class, state, name, wasRead) => {
 }
 
 /**
- * A field needs a value from the author's onUpgrade if an earlier version has removed it (`lost`) or had an accessor in its place (`converted`).
- * Those in `unkept` may begin again with their initial values, because the old value cannot have moved elsewhere, unless into a row.
+ * A field needs a value from the author's onUpgrade if an earlier version has removed it (`lost`)
+ * or had an accessor in its place (`converted`). Those in `unkept` may begin again with their
+ * initial values, because the old value cannot have moved elsewhere, unless into a row.
  * @param {State} state @param {State} initial @param {UpgradePlan} plan
  */
 const checkReturningFields = (state, initial, { lost, converted = [], unkept = [] }) => {
@@ -180,8 +193,10 @@ const checkReturningFields = (state, initial, { lost, converted = [], unkept = [
 }
 
 /**
- * An object that onUpgrade returns replaces the state, so it needs each declared field that has data.
- * @param {DeclaredFields} declared @param {State} state @param {State} returned @param {UpgradePlan} plan
+ * An object that onUpgrade returns replaces the state, so it needs each declared field that has
+ * data.
+ * @param {DeclaredFields} declared @param {State} state @param {State} returned @param
+ *   {UpgradePlan} plan
  */
 const checkKeptFields = ({ initialised }, state, returned, { fields, added }) => {
   const held = fields.filter((field) => !added.includes(field) && Object.hasOwn(state, field))
@@ -198,13 +213,16 @@ export const upgradeHandlerOf = (Class, declared) => {
   const own = Class.prototype
   const migrating = migrationHooksOf(Class)
 
-  /** @param {State} state @param {State} initial @param {State} previous @param {UpgradePlan} plan @param {Caller} [caller] */
+  /**
+   * @param {State} state @param {State} initial @param {State} previous @param {UpgradePlan}
+   *   plan @param {Caller} [caller]
+   */
   const upgrade = (state, initial, previous, plan, caller) => {
     const { added, renamed } = plan
     const progress = previous?.[MIGRATIONS_FIELD]
     if (progress) hideProgress(previous, progress)
-    // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on sharing. Copying here costs instructions,
-    // so nodes supply the copy.
+    // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on
+    // sharing. Copying here costs instructions, so nodes supply the copy.
     const kept = isRecord(previous) ? { ...previous } : {}
     if (own.onUpgrade && !declared.isShared)
       for (const field of Object.keys(kept))
@@ -227,7 +245,8 @@ export const upgradeHandlerOf = (Class, declared) => {
       read.push(name)
       return target[name]
     }
-    // The proxy records which fields onUpgrade reads. A hiding field that it has read counts as migrated.
+    // The proxy records which fields onUpgrade reads. A hiding field that it has read counts as
+    // migrated.
     const given = hiding.length === 0 ? previous : new Proxy(previous, { get })
 
     const complete = veilPrivateFields(state)

@@ -1,4 +1,5 @@
-// Handles the rejection of a promise that the author has discarded with `void` (../classes/voided.ts).
+// Handles the rejection of a promise that the author has discarded with `void`
+// (../classes/voided.ts).
 import { logWarning } from './state.js'
 
 /** @param {Partial<Error> | undefined} error */

@@ -1,25 +1,38 @@
-// Patches the bundles of classes that earlier releases of Halley compiled, so that they construct and upgrade their state as new bundles do. The patch
-// appends the current `onUpgrade` (../guest/upgrade.js) to the bundle's text.
+// Patches the bundles of classes that earlier releases of Halley compiled, so that they construct
+// and upgrade their state as new bundles do. The patch appends the current `onUpgrade`
+// (../guest/upgrade.js) to the bundle's text.
 
 import { linkScript, meaningOf } from '@halley/model'
 import { hasMigrations, TRIAL_PAYLOAD } from '@halley/objects'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 
-/** The globals that the appended code uses. A bundle may shadow them with names of its own, so they are taken from `globalThis`. */
+/**
+ * The globals that the appended code uses. A bundle may shadow them with names of its own, so they
+ * are taken from `globalThis`.
+ */
 const GLOBALS = 'Array, Date, Error, Function, Map, Object, Promise, Proxy, Set, Symbol, Uint8Array'
 
-/** How the bundles of earlier releases of Halley end: with their optional fields, the name of their object, and the source map. */
+/**
+ * How the bundles of earlier releases of Halley end: with their optional fields, the name of their
+ * object, and the source map.
+ */
 const EARLIER_END =
   /,(\[(?:"[^"]*",?)*\])\);export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
 
-/** Matches an onUpgrade that empties a field. In those releases `this` and `previous` shared their objects, which harmed only such an onUpgrade. */
+/**
+ * Matches an onUpgrade that empties a field. In those releases `this` and `previous` shared their
+ * objects, which harmed only such an onUpgrade.
+ */
 const EMPTIES_A_FIELD =
   /this[.[][\w$."#[\]]+\.(?:length=0|splice\()|delete this(?:\.[\w$]+|\["#[\w$]+"\])[.[]/
 
 const EXPORT = /export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
 
-/** A class that an earlier release of Halley has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
+/**
+ * A class that an earlier release of Halley has compiled, with the onUpgrade of this one. Any other
+ * code is returned as it is.
+ */
 export function withCurrentUpgrade(code: string): string {
   const meaning = meaningOf(code)
   if (hasMigrations(code) && !meaning.marksMigrationsInTrial) return withMigrationsInTrial(code)
@@ -33,7 +46,10 @@ export function withCurrentUpgrade(code: string): string {
   })
 }
 
-/** Makes the dry run of the constructor (`TRIAL_PAYLOAD`) mark all migrations as finished. The node learns their names from those marks. */
+/**
+ * Makes the dry run of the constructor (`TRIAL_PAYLOAD`) mark all migrations as finished. The node
+ * learns their names from those marks.
+ */
 function withMigrationsInTrial(code: string): string {
   return code.replace(
     EXPORT,

@@ -1,12 +1,18 @@
-// Reads a workflow's export `rules`. Up to 0.9.0 it chose among three sets of rules. Now it only confirms a
-// deploy over a stored version with older ones (classes/src/old-data/workflow-rules.ts).
+// Reads a workflow's export `rules`. Up to 0.9.0 it chose among three sets of rules. Now it only
+// confirms a deploy over a stored version with older ones (classes/src/old-data/workflow-rules.ts).
 import type { Module } from '../bundle/module.ts'
 import { withoutTypes } from '../syntax/tree.ts'
 
-/** The name of today's rules. Every bundle tells it to the engine, which then resumes no run of others. */
+/**
+ * The name of today's rules. Every bundle tells it to the engine, which then resumes no run of
+ * others.
+ */
 export const RULES_NAME = '0.5'
 
-/** Whether the file has `export const rules = '0.5'`. @throws SourceError if that has another value */
+/**
+ * Whether the file has `export const rules = '0.5'`.
+ * @throws SourceError if that has another value
+ */
 export function confirmsRules(module: Module): boolean {
   const exported = module.statements.flatMap((node) =>
     node.type === 'ExportNamedDeclaration' && node.declaration?.type === 'VariableDeclaration'

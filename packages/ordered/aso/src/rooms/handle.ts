@@ -1,5 +1,6 @@
-// A client's handle on a room, which `node.room` returns in the library and the test network, and `client.room` in the client. Each of these three supplies
-// a RoomTransport. The handle keeps the list of peers, and joins again when its connection is lost. It runs in browsers, too.
+// A client's handle on a room, which `node.room` returns in the library and the test network, and
+// `client.room` in the client. Each of these three supplies a RoomTransport. The handle keeps the
+// list of peers, and joins again when its connection is lost. It runs in browsers, too.
 import { type Failed, recoveryOf } from '@halley/model/recovery'
 import { type AnyClass, type Remote, remote } from '../remote.ts'
 import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
@@ -28,7 +29,10 @@ export type PeerChanges = Readonly<{
   left: readonly string[]
 }>
 
-/** `joining`: for the first time, or again after a lost connection. `left`: the room was left or has refused the client, which may return. */
+/**
+ * `joining`: for the first time, or again after a lost connection. `left`: the room was left or has
+ * refused the client, which may return.
+ */
 export type RoomStatus = 'joining' | 'joined' | 'left'
 
 export type RoomError = Error & { readonly code: string }
@@ -38,7 +42,10 @@ export interface RoomOptions<T = AnyClass> {
   readonly presence?: PresenceOf<T>
   /** For `onJoin`, after the connection. They are sent again with each join. Default: none. */
   readonly args?: JoinArgumentsOf<T>
-  /** After a refusal, the status is `left`, but the client tries again with backoff, and at once after a sign-in. Default: false. */
+  /**
+   * After a refusal, the status is `left`, but the client tries again with backoff, and at once
+   * after a sign-in. Default: false.
+   */
   readonly keepTrying?: boolean
 }
 
@@ -46,11 +53,17 @@ type Methods<T> = Omit<Remote<T>, 'onJoin' | 'onLeave'>
 
 /** Each function that takes a listener returns a function that removes it. */
 export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
-  /** Resolves at the first join. Rejects if the class refuses it. It is replaced when the room returns from `left`. */
+  /**
+   * Resolves at the first join. Rejects if the class refuses it. It is replaced when the room
+   * returns from `left`.
+   */
   readonly ready: Promise<void>
   /** Whether this client is in the room. */
   readonly status: RoomStatus
-  /** Why the status is `left`, unless `leave` was called. While it is `joining`: why the last attempt has failed, if it has. */
+  /**
+   * Why the status is `left`, unless `leave` was called. While it is `joining`: why the last
+   * attempt has failed, if it has.
+   */
   readonly error: RoomError | undefined
   /** The id of the connection while the status is `joined`. Each join has another. */
   readonly id: string | undefined
@@ -58,9 +71,15 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   readonly peers: readonly Peer<PresenceOf<T>, InfoOf<T>>[]
   /** This client's own presence, as it was last set. */
   readonly presence: PresenceOf<T>
-  /** Replaces this client's value. The others may skip values, but get the last. @throws VALUE_INVALID, VALUE_TOO_LARGE */
+  /**
+   * Replaces this client's value. The others may skip values, but get the last.
+   * @throws VALUE_INVALID, VALUE_TOO_LARGE
+   */
   setPresence(presence: PresenceOf<T>): void
-  /** The methods of the instance, called as this connection. A call waits while the status is `joining`. */
+  /**
+   * The methods of the instance, called as this connection. A call waits while the status is
+   * `joining`.
+   */
   readonly call: {
     readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (
       ...args: infer Args
@@ -68,7 +87,10 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
       ? (...args: Args) => Result
       : never
   }
-  /** Calls a method without a response or a retry. The method may broadcast, but not write. Nothing is sent unless the status is `joined`. */
+  /**
+   * Calls a method without a response or a retry. The method may broadcast, but not write. Nothing
+   * is sent unless the status is `joined`.
+   */
   readonly emit: {
     readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (...args: infer Args) => unknown
       ? (...args: Args) => void
@@ -85,15 +107,18 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   onMissed(listener: () => void): () => void
   /** The status or the error has changed. */
   onStatus(listener: (status: RoomStatus) => void): () => void
-  /** Tries to join now, also after a refusal or DISCONNECTED. Does nothing while the status is `joined`, or after `leave`. */
+  /**
+   * Tries to join now, also after a refusal or DISCONNECTED. Does nothing while the status is
+   * `joined`, or after `leave`.
+   */
   rejoin(): void
   /** Resolves when `onLeave` has run, or the connection is lost. */
   leave(): Promise<void>
 }
 
 /**
- * What a connection receives, in order. `joined` comes first, unless the join fails, and `left` comes last. Lists of peers may include the connection
- * itself.
+ * What a connection receives, in order. `joined` comes first, unless the join fails, and `left`
+ * comes last. Lists of peers may include the connection itself.
  */
 export type RoomUpdate =
   | {
@@ -126,7 +151,10 @@ export type RoomUpdate =
       /** Events may have been lost. */
       readonly type: 'missed'
     }
-  /** After `lost` and `expired`, joining again may succeed. After `refused`, the error says whether it may. `deleted`: the instance was deleted. */
+  /**
+   * After `lost` and `expired`, joining again may succeed. After `refused`, the error says whether
+   * it may. `deleted`: the instance was deleted.
+   */
   | {
       /** The connection has ended. */
       readonly type: 'left'
@@ -161,8 +189,10 @@ export interface RoomTransport {
   ) => RoomError
   /**
    * Begins a join. It must not call `hear` before it has returned.
-   * @param dropCalls rejects the calls that wait for the join, because the user who has made them is gone
-   * @param waits if true, the link does not join. It only reports `lost` when the refusing `onJoin`, or something that it has read, changes
+   * @param dropCalls rejects the calls that wait for the join, because the user who has made them
+   *   is gone
+   * @param waits if true, the link does not join. It only reports `lost` when the refusing
+   *   `onJoin`, or something that it has read, changes
    * @throws if the presence is invalid
    */
   join(
@@ -183,7 +213,9 @@ export interface RoomTransport {
   awaitsLogin?(error: RoomError): boolean
   /** `leave` was called. The promise resolves when the connection has ended. */
   leaving?(ended: Promise<void>): void
-  /** Is given each promise that the user may wait for. The test network lets time pass meanwhile. */
+  /**
+   * Is given each promise that the user may wait for. The test network lets time pass meanwhile.
+   */
   during?<Result>(promise: Promise<Result>): Promise<Result>
 }
 
@@ -217,12 +249,18 @@ class Handle {
   readonly #waiting: ((error?: RoomError) => void)[] = []
   readonly #calls = new Set<Promise<unknown>>()
   #link: RoomLink | undefined
-  /** The ids of this handle's latest connections. They are not peers, although the room lists a connection for a moment after it was lost. */
+  /**
+   * The ids of this handle's latest connections. They are not peers, although the room lists a
+   * connection for a moment after it was lost.
+   */
   #ownIds: readonly string[] = []
   #failures = 0
   /** The pause before the next join. */
   #pause: AbortController | undefined
-  /** The handle has joined or was refused before, so what the application has read may be outdated by the next join. */
+  /**
+   * The handle has joined or was refused before, so what the application has read may be outdated
+   * by the next join.
+   */
   #hasHistory = false
   #isLeaving = false
 
@@ -352,8 +390,10 @@ class Handle {
     if (isAgain) this.#tell(MISSED)
   }
 
-  // Handles the end of a connection. The recovery says what could cure its error: `now`, another node; `login`, a valid JWT; `consent`, the class or
-  // the operator, who has refused on purpose; `never`, only the application. `details.reads` is set if the refusing `onJoin` has read other instances.
+  // Handles the end of a connection. The recovery says what could cure its error: `now`, another
+  // node; `login`, a valid JWT; `consent`, the class or the operator, who has refused on purpose;
+  // `never`, only the application. `details.reads` is set if the refusing `onJoin` has read other
+  // instances.
   //
   //   the connection was                             status                      joins again, after a backoff
   //   lost, expired, or refused until a JWT comes    `joining`; a `left` stays   yes
@@ -370,7 +410,8 @@ class Handle {
     const isTemporary = isLost || this.#transport.awaitsLogin?.(error) === true
     const hasReadOthers = (error as Failed).details?.reads !== undefined
     const isDeliberate = recovery === 'login' || recovery === 'consent'
-    // A refused first join is final, so that a program with a mistake fails. A later one is final only if it was deliberate, and read no other instance.
+    // A refused first join is final, so that a program with a mistake fails. A later one is final
+    // only if it was deliberate, and read no other instance.
     const mayReturn = this.#ownIds.length > 0 && (hasReadOthers || !isDeliberate)
     if (!isTemporary && !mayReturn && !this.#keepsTrying) return this.#show('left', error)
     // A listener may end the pause, by `leave` or `rejoin`.
@@ -391,7 +432,10 @@ class Handle {
     else this.#show('left', error)
   }
 
-  /** Ends the backoff early when `onJoin`, or an instance that it has read, changes. If the gateway cannot report that, the backoff runs out. */
+  /**
+   * Ends the backoff early when `onJoin`, or an instance that it has read, changes. If the gateway
+   * cannot report that, the backoff runs out.
+   */
   #untilReadsChange(paused: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const hear = (update: RoomUpdate) => {
@@ -448,7 +492,8 @@ class Handle {
       try {
         listener(...args)
       } catch (error) {
-        // As with an EventTarget, the error is reported as uncaught, and the other listeners still run.
+        // As with an EventTarget, the error is reported as uncaught, and the other listeners still
+        // run.
         queueMicrotask(() => {
           throw error
         })

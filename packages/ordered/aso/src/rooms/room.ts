@@ -1,18 +1,25 @@
-// The author's side of a room (docs/build/rooms.md): the base class, and what its methods can do. A bundle gets ../guest/room.js instead.
+// The author's side of a room (docs/build/rooms.md): the base class, and what its methods can do. A
+// bundle gets ../guest/room.js instead.
 import type { Caller } from '../object.ts'
 
-/** One client that has joined the instance. A user with two tabs has two connections, and a client that joins again gets a new one. */
+/**
+ * One client that has joined the instance. A user with two tabs has two connections, and a client
+ * that joins again gets a new one.
+ */
 export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claims' | 'address'> {
   /** The id of the connection. */
   readonly id: string
-  /** The value that `onJoin` returned. Every client in the room can see it. It is absent during `onJoin`. */
+  /**
+   * The value that `onJoin` returned. Every client in the room can see it. It is absent during
+   * `onJoin`.
+   */
   readonly info?: Info
 }
 
 /**
  * - `left`: the client has left, or its socket has closed in a room without a grace period
- * - `lost`: its gateway has stopped, or was silent for too long; the client has joined again; a backup was restored; or its socket has
- *   closed in a room with a grace period
+ * - `lost`: its gateway has stopped, or was silent for too long; the client has joined again; a
+ *   backup was restored; or its socket has closed in a room with a grace period
  * - `expired`: its token or JWT has ended, or `onJoin` no longer admits it as it did
  * - `disconnected`: the class has ended it
  */
@@ -22,7 +29,10 @@ export type LeaveReason = 'left' | 'lost' | 'expired' | 'disconnected'
 type Audience = string | Connection | readonly (string | Connection)[]
 
 export interface BroadcastOptions {
-  /** The connections that receive the event. If you omit the option, all receive it. If you pass `undefined`, none does. */
+  /**
+   * The connections that receive the event. If you omit the option, all receive it. If you pass
+   * `undefined`, none does.
+   */
   readonly to?: Audience | undefined
   /** The connections that do not receive the event. Default: none. */
   readonly except?: Audience | undefined
@@ -30,7 +40,9 @@ export interface BroadcastOptions {
 
 /** The type of `this.room`, through which a class reaches the clients that have joined it. */
 export interface RoomContext<Events, Info = unknown> {
-  /** The connection that has made this call, or that joins or leaves. Undefined in any other call. */
+  /**
+   * The connection that has made this call, or that joins or leaves. Undefined in any other call.
+   */
   readonly connection: Connection<Info> | undefined
   /** The number of connections. */
   readonly size: number
@@ -45,29 +57,37 @@ export interface RoomContext<Events, Info = unknown> {
     options?: BroadcastOptions
   ): void
   /**
-   * Ends a connection. `onLeave` runs after this call. Returns false if there is no such connection. @param message an explanation that the
-   * client receives
+   * Ends a connection. `onLeave` runs after this call. Returns false if there is no such
+   * connection. @param message an explanation that the client receives
    */
   disconnect(connection: string | Connection, message?: string): boolean
 }
 
 /** The settings of a room, which its class declares as `static roomOptions`. */
 export interface RoomSettings {
-  /** The number of connections beyond which a join fails with ROOM_FULL. Default and maximum: 20,000, or 1,000 with a grace period. */
+  /**
+   * The number of connections beyond which a join fails with ROOM_FULL. Default and maximum:
+   * 20,000, or 1,000 with a grace period.
+   */
   readonly maxConnections?: number
   /** Whether clients can see who else is in the room. Default: true. */
   readonly presence?: boolean
-  /** How long `onLeave` waits for the return of a client that has not left on purpose. Default: 0. Maximum: 600,000. */
+  /**
+   * How long `onLeave` waits for the return of a client that has not left on purpose. Default: 0.
+   * Maximum: 600,000.
+   */
   readonly graceMs?: number
 }
 
 declare const TYPES: unique symbol
 
 /**
- * Extend this class to let clients join its instances. It may define `onJoin(connection, ...args)` and `onLeave(connection, reason, successor)`.
+ * Extend this class to let clients join its instances. It may define `onJoin(connection, ...args)`
+ * and `onLeave(connection, reason, successor)`.
  *
  * @typeParam Events the value of each event that it broadcasts, by name
- * @typeParam Presence the value that each client shows to the others. Clients can send anything, so the type is only an expectation
+ * @typeParam Presence the value that each client shows to the others. Clients can send anything, so
+ *   the type is only an expectation
  * @typeParam Info what `onJoin` returns, and so the `info` of the connections in `this.room`
  */
 export class Room<

@@ -1,7 +1,9 @@
-// Follows calls through a program, to find which globals a handler can call: `Date.now` for an onMerge that calls `this.expire()`, which calls `now()`.
+// Follows calls through a program, to find which globals a handler can call: `Date.now` for an
+// onMerge that calls `this.expire()`, which calls `now()`.
 //
-// It knows what variables, members, classes and factories stand for, but not parameters or computed names, and it takes every branch.
-// So it suits warnings only. Nodes run it on the code of strangers, so each expression is evaluated once, and each function is entered once.
+// It knows what variables, members, classes and factories stand for, but not parameters or computed
+// names, and it takes every branch. So it suits warnings only. Nodes run it on the code of
+// strangers, so each expression is evaluated once, and each function is entered once.
 import type { Class, Function as FunctionNode, Node } from '@babel/types'
 import type { Scopes } from './scopes.ts'
 import { childrenOf, isFunction, isMember, keyOf, lastNameIn } from './tree.ts'
@@ -9,7 +11,10 @@ import { childrenOf, isFunction, isMember, keyOf, lastNameIn } from './tree.ts'
 /** The members that one object literal or class declares, by name. */
 type Layer = ReadonlyMap<string, Node>
 
-/** An object or an instance. A layer hides the members of those after it, such as a base class or a mixin. */
+/**
+ * An object or an instance. A layer hides the members of those after it, such as a base class or a
+ * mixin.
+ */
 interface Holder {
   readonly kind: 'object'
   readonly layers: readonly Layer[]
@@ -36,7 +41,10 @@ export interface GlobalCall {
 /** Syntax that runs, with the `through` of its calls. */
 type Run = readonly [node: Node, through: string]
 
-/** How many names and members are followed from an expression, and how many layers an object can have. */
+/**
+ * How many names and members are followed from an expression, and how many layers an object can
+ * have.
+ */
 const MAX_DEPTH = 48
 const MAX_LAYERS = 16
 
@@ -47,7 +55,10 @@ export class Calls {
   readonly #staticLayers = new Map<Node, Layer>()
   /** What `this` is in a method: the first object that it was read from. */
   readonly #receivers = new Map<Node | undefined, Value>()
-  /** The object whose handlers run. It is `this` wherever no other is known, as in a function that gets `call(this)`. */
+  /**
+   * The object whose handlers run. It is `this` wherever no other is known, as in a function that
+   * gets `call(this)`.
+   */
   #object: Holder = { kind: 'object', layers: [] }
 
   /** @param exported the expression that stands for the object, or for its class */
@@ -120,7 +131,8 @@ export class Calls {
     const { params, body } = value.node
     const before = entered.get(value.node)
     entered.set(value.node, Math.min(count, before ?? count))
-    // The default of a parameter, as in `touch(now = Date.now())`, is evaluated only if the call omits that argument.
+    // The default of a parameter, as in `touch(now = Date.now())`, is evaluated only if the call
+    // omits that argument.
     const defaults = params.slice(count, before)
     return (before === undefined ? [...defaults, body] : defaults).map((node) => [node, through])
   }
@@ -287,7 +299,10 @@ function globalAt(path: string, name: string): Value {
   return { kind: 'global', path: name === 'globalThis' || name === 'self' ? '' : name }
 }
 
-/** What an expression may invoke: a call its callee and its callbacks, and the read of a member its getter. */
+/**
+ * What an expression may invoke: a call its callee and its callbacks, and the read of a member its
+ * getter.
+ */
 function invocationsBy(
   node: Node
 ): { readonly callee: Node; readonly operands?: readonly Node[] }[] {

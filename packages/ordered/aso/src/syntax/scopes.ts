@@ -1,12 +1,16 @@
-// Resolves the names in a program to their declarations, for the linter and the bundler's warnings. `@babel/traverse` would do that too, but it recurses,
-// and libraries have expressions that are too deep for that.
+// Resolves the names in a program to their declarations, for the linter and the bundler's warnings.
+// `@babel/traverse` would do that too, but it recurses, and libraries have expressions that are too
+// deep for that.
 
 import type { Node } from '@babel/types'
 import { fieldOf, isFunction, isWithin, keyOf, walk } from './tree.ts'
 
 interface Declaration {
   readonly scope: Node
-  /** The function, the class or the initial value. For a variable in a pattern or a loop, the expression that it takes a part of. */
+  /**
+   * The function, the class or the initial value. For a variable in a pattern or a loop, the
+   * expression that it takes a part of.
+   */
   readonly source: Node | undefined
   readonly isPart: boolean
 }
@@ -38,7 +42,10 @@ export class Scopes {
     Node | undefined,
     { readonly parent?: Node | undefined; readonly around?: Chain | undefined }
   >()
-  /** By name and scope. Members are named `.name`, so that they do not collide with variables. A class may inherit them, so their scope is the program. */
+  /**
+   * By name and scope. Members are named `.name`, so that they do not collide with variables. A
+   * class may inherit them, so their scope is the program.
+   */
   readonly #declarations = new Map<string, Map<Node, Declaration[]>>()
   readonly #assigned: Map<string, Node[]>
 
@@ -77,7 +84,10 @@ export class Scopes {
     return (scope && byScope.get(scope)) ?? []
   }
 
-  /** Whether a name certainly has a value that passes the test. That is not so if anything assigns to it, or if its declarations differ. */
+  /**
+   * Whether a name certainly has a value that passes the test. That is not so if anything assigns
+   * to it, or if its declarations differ.
+   */
   holds(node: Node, test: (value: Node) => boolean): boolean {
     const declarations = this.declarationsOf(node)
     const isChanged = (scope: Node) =>
@@ -135,7 +145,10 @@ export function nameOf(node: Node): string {
   return fieldOf(node) === undefined ? '' : `.${fieldOf(node)}`
 }
 
-/** The names that are declared in any scope. esbuild gives no variable the name of a global that the bundle uses, so all others are globals. */
+/**
+ * The names that are declared in any scope. esbuild gives no variable the name of a global that the
+ * bundle uses, so all others are globals.
+ */
 export function declaredIn(program: Node): Set<string> {
   const names = new Set<string>()
   walk(program, (node) => {

@@ -1,4 +1,5 @@
-// Reads Babel's syntax trees, for the bundler, the compilers and the linter. The console runs the linter, so nothing here needs Node.js.
+// Reads Babel's syntax trees, for the bundler, the compilers and the linter. The console runs the
+// linter, so nothing here needs Node.js.
 import { parse } from '@babel/parser'
 import type {
   Function as FunctionNode,
@@ -7,7 +8,10 @@ import type {
   OptionalMemberExpression
 } from '@babel/types'
 
-/** The syntax tree of JavaScript, such as what esbuild has written. Faults in it are for the sandbox to report. */
+/**
+ * The syntax tree of JavaScript, such as what esbuild has written. Faults in it are for the sandbox
+ * to report.
+ */
 export function parseOutput(code: string): Node {
   return parse(code, { sourceType: 'module', attachComment: false, errorRecovery: true }).program
 }
@@ -81,7 +85,10 @@ export function childrenOf(node: Node): Node[] {
   return children
 }
 
-/** Visits a node and all below it, parents first. It does not recurse, because libraries have very deep expressions. */
+/**
+ * Visits a node and all below it, parents first. It does not recurse, because libraries have very
+ * deep expressions.
+ */
 export function walk(root: Node, visit: (node: Node, parent: Node | undefined) => void): void {
   const waiting: [Node, Node | undefined][] = [[root, undefined]]
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {

@@ -1,5 +1,6 @@
-// Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
-// (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
+// Compiles a workflow, a file whose default export is an async function. The sandbox makes an
+// object of the function (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks
+// of its arguments.
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { WORKFLOW_LINE } from '@halley/model'
 import { type Module, nameOf } from '../bundle/module.ts'
@@ -16,7 +17,10 @@ const RUN = 'globalThis[Symbol.for("halley.run")]'
 export const WORKFLOW_COMET = `${RUN}.comet`
 export const WORKFLOW_BANNER = `${WORKFLOW_LINE}var comet=${WORKFLOW_COMET};`
 
-/** The groups of sandbox globals that a workflow asks for. Intl is left out: its data differs between versions of Node.js, and a replay may run anywhere. */
+/**
+ * The groups of sandbox globals that a workflow asks for. Intl is left out: its data differs
+ * between versions of Node.js, and a replay may run anywhere.
+ */
 export function workflowGroups(groups: readonly string[]): string[] {
   return [
     ...new Set([

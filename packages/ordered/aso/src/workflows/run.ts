@@ -1,6 +1,8 @@
-// A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/workflows/methods.js). The
-// library, the test network and the client share this file, so it runs in browsers, too.
-// The journal records the run's inputs, each as an entry. Cleanup is code that continues after a cancellation.
+// A run of a workflow as its clients see it. It is a thin layer over the methods of the run's
+// instance (sandbox/src/guest/workflows/methods.js). The library, the test network and the client
+// share this file, so it runs in browsers, too.
+// The journal records the run's inputs, each as an entry. Cleanup is code that continues after a
+// cancellation.
 import { retry } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
 import { type OptionNames, unknownOption } from '@halley/model/spelling'
@@ -14,7 +16,9 @@ export type AnyWorkflow = (...args: unknown[]) => Promise<unknown>
 
 export const RUN_STATES = ['running', 'waiting', 'completed', 'failed', 'cancelled'] as const
 
-/** `running`: a call or a request is in flight. `waiting`: only for time, a signal or another run. */
+/**
+ * `running`: a call or a request is in flight. `waiting`: only for time, a signal or another run.
+ */
 export type RunState = (typeof RUN_STATES)[number]
 
 /** What a list of runs can select: a state, or the runs that have a `cleanupError`. */
@@ -23,7 +27,10 @@ export const RUN_FILTERS = [...RUN_STATES, 'cleanup-failed'] as const
 export type RunFilter = (typeof RUN_FILTERS)[number]
 
 export interface RunError {
-  /** The code of the error that the function threw, if it is written in capitals. Otherwise WORKFLOW_THREW. */
+  /**
+   * The code of the error that the function threw, if it is written in capitals. Otherwise
+   * WORKFLOW_THREW.
+   */
   readonly code: string
   /** The message of the error. */
   readonly message: string
@@ -56,13 +63,25 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly error?: RunError
   /** Set from a cancellation until the run has ended. */
   readonly isCancelling?: true
-  /** For a run that has ended: what a cleanup threw, or CLEANUP_ABANDONED if one was cut short. After a cancellation also REQUEST_UNANSWERED, or the error of a run that had failed. */
+  /**
+   * For a run that has ended: what a cleanup threw, or CLEANUP_ABANDONED if one was cut short.
+   * After a cancellation also REQUEST_UNANSWERED, or the error of a run that had failed.
+   */
   readonly cleanupError?: RunError
-  /** The first `cleanupError` among the expired runs with this id, which keeps the id listed. Visitors do not get it. */
+  /**
+   * The first `cleanupError` among the expired runs with this id, which keeps the id listed.
+   * Visitors do not get it.
+   */
   readonly inheritedCleanupError?: RunError
-  /** After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get them. */
+  /**
+   * After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get
+   * them.
+   */
   readonly refused?: readonly Pick<Step, 'kind' | 'name'>[]
-  /** Up to eight requests that may have taken effect: those without a response after a cancellation, and repetitions that have stayed in doubt. Visitors do not get them. */
+  /**
+   * Up to eight requests that may have taken effect: those without a response after a cancellation,
+   * and repetitions that have stayed in doubt. Visitors do not get them.
+   */
   readonly unanswered?: readonly Pick<Step, 'kind' | 'name'>[]
   /** Up to eight steps that the run waits for. Visitors do not get them. */
   readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]
@@ -86,7 +105,10 @@ export interface Step {
   readonly step: number
   /** What the run waits for. Later versions may add kinds. */
   readonly kind: 'call' | 'query' | 'fetch' | 'sleep' | 'receive' | 'workflow' | (string & {})
-  /** The step's name, such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of a signal. */
+  /**
+   * The step's name, such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of
+   * a signal.
+   */
   readonly name: string
   /** When a sleep ends, or a `receive` times out. */
   readonly until?: number
@@ -100,13 +122,19 @@ export interface JournalEntry {
   readonly index: number
   /** What the run's clock showed, in milliseconds since 1970. */
   readonly at: number
-  /** The kind of input: the run's start, the outcome of a step, a signal, a timer, or a cancellation. */
+  /**
+   * The kind of input: the run's start, the outcome of a step, a signal, a timer, or a
+   * cancellation.
+   */
   readonly type: 'start' | 'outcome' | 'signal' | 'timer' | 'cancel'
   /** The step that an outcome belongs to. */
   readonly step?: number
   /** The name of a signal. */
   readonly name?: string
-  /** The arguments of the start, the result of a call, the status and headers of a response, a signal's value, or why it was cancelled. */
+  /**
+   * The arguments of the start, the result of a call, the status and headers of a response, a
+   * signal's value, or why it was cancelled.
+   */
   readonly value?: unknown
   /** The body of a response. */
   readonly body?: Uint8Array
@@ -116,13 +144,19 @@ export interface JournalEntry {
   readonly more?: true
   /** Who sent a start, a signal or a cancellation. */
   readonly caller?: RunCaller
-  /** In a start: the revision of the engine's rules that the journal follows. Absent means revision 1. */
+  /**
+   * In a start: the revision of the engine's rules that the journal follows. Absent means
+   * revision 1.
+   */
   readonly rules?: number
   /** The size of the entry. */
   readonly bytes: number
   /** The steps that the function began after this input. */
   readonly began: readonly Step[]
-  /** The steps that ended without an outcome of their own: sleeps, waits for signals, and what was aborted or cancelled. */
+  /**
+   * The steps that ended without an outcome of their own: sleeps, waits for signals, and what was
+   * aborted or cancelled.
+   */
   readonly ended: readonly number[]
   /** An operator has discarded this outcome, and the step was performed again. */
   readonly isRetried?: true
@@ -132,24 +166,35 @@ export interface JournalEntry {
   readonly isNew?: true
 }
 
-/** Give `next` and `offset` to get the next page. With an `offset`, that begins with more of the last entry's body. */
+/**
+ * Give `next` and `offset` to get the next page. With an `offset`, that begins with more of the
+ * last entry's body.
+ */
 export interface JournalPage {
   /** The entries, the earliest first. */
   readonly entries: readonly JournalEntry[]
   /** Pass it back to get the next page. Absent on the last page. */
   readonly next?: number
-  /** Pass it back with `next`. Present if the next page begins with more of the last entry's body. */
+  /**
+   * Pass it back with `next`. Present if the next page begins with more of the last entry's body.
+   */
   readonly offset?: number
 }
 
 /** What methods and other runs can do with a run, as well as clients. */
 export interface RunCommands<W extends Workflow = AnyWorkflow> {
-  /** Starts the run, unless this id has one already. Its arguments are then ignored, and `isNew` is false. */
+  /**
+   * Starts the run, unless this id has one already. Its arguments are then ignored, and `isNew` is
+   * false.
+   */
   start(...args: Parameters<W>): Promise<{
     /** Whether this call has started the run. */
     readonly isNew: boolean
   }>
-  /** Waits until the run has ended. Rejects with its error if it has failed, or with RUN_CANCELLED, which tells of a failed cleanup. */
+  /**
+   * Waits until the run has ended. Rejects with its error if it has failed, or with RUN_CANCELLED,
+   * which tells of a failed cleanup.
+   */
   result(): Promise<Awaited<ReturnType<W>>>
   /** `start`, and then `result`. */
   run(...args: Parameters<W>): Promise<Awaited<ReturnType<W>>>
@@ -157,7 +202,10 @@ export interface RunCommands<W extends Workflow = AnyWorkflow> {
   signal(name: string, value?: unknown): Promise<void>
   /** The current state of the run, with its result or error once it has ended. */
   status<Progress = unknown>(): Promise<RunStatus<Awaited<ReturnType<W>>, Progress>>
-  /** Makes the run's waits and later steps throw RUN_CANCELLED, except in cleanup. A second call ends the run once its cleanup has had ten seconds. */
+  /**
+   * Makes the run's waits and later steps throw RUN_CANCELLED, except in cleanup. A second call
+   * ends the run once its cleanup has had ten seconds.
+   */
   cancel(reason?: string, options?: CancelRunOptions): Promise<void>
 }
 
@@ -167,7 +215,10 @@ export interface CancelRunOptions {
 }
 
 export interface Run<W extends Workflow = AnyWorkflow> extends RunCommands<W> {
-  /** Yields the status at once, and then each different one, until the run has ended. It waits for a run that has not started yet. */
+  /**
+   * Yields the status at once, and then each different one, until the run has ended. It waits for a
+   * run that has not started yet.
+   */
   watch<Progress = unknown>(): AsyncGenerator<
     Watched<RunStatus<Awaited<ReturnType<W>>, Progress>>,
     void,
@@ -175,12 +226,18 @@ export interface Run<W extends Workflow = AnyWorkflow> extends RunCommands<W> {
   >
   /** For operators: the whole journal. */
   journal(): Promise<JournalEntry[]>
-  /** For operators: continues a failed run, or a failed cleanup, with the latest code. Rejects with REPLAY_DIFFERS if that does not repeat the run's steps. */
+  /**
+   * For operators: continues a failed run, or a failed cleanup, with the latest code. Rejects with
+   * REPLAY_DIFFERS if that does not repeat the run's steps.
+   */
   resume(options?: ResumeOptions): Promise<RunStatus<Awaited<ReturnType<W>>>>
 }
 
 export interface ResumeOptions {
-  /** Discards the outcome on which the run has failed, and performs that step again, as the latest code makes it. Of a cleanup, it retries the last steps that have failed. Default: false. */
+  /**
+   * Discards the outcome on which the run has failed, and performs that step again, as the latest
+   * code makes it. Of a cleanup, it retries the last steps that have failed. Default: false.
+   */
   readonly retry?: boolean
 }
 
@@ -204,8 +261,8 @@ export interface RunParts {
 }
 
 /**
- * How long an unknown run is waited for, in milliseconds. A method starts a run by a message, which arrives a moment after the method's
- * caller has its answer.
+ * How long an unknown run is waited for, in milliseconds. A method starts a run by a message, which
+ * arrives a moment after the method's caller has its answer.
  */
 const PATIENCE = { command: 1_000, result: 10_000 }
 
@@ -293,7 +350,10 @@ export function runOf<W extends Workflow = AnyWorkflow>(
   return run as Run<W>
 }
 
-/** The error of a run. If its cleanup has failed, `cleanupError` is the code of that failure, and the message of a cancellation says so. */
+/**
+ * The error of a run. If its cleanup has failed, `cleanupError` is the code of that failure, and
+ * the message of a cancellation says so.
+ */
 export type EndingError = RunError & { readonly cleanupError?: string }
 
 export function endingError(error: RunError, cleanup: RunError | undefined): EndingError {

@@ -1,4 +1,5 @@
-// The conditions of an index query that go beyond one range of keys (keys.ts): a `where` with lists of values, and a `filter`.
+// The conditions of an index query that go beyond one range of keys (keys.ts): a `where` with lists
+// of values, and a `filter`.
 //
 // A filter compares the bytes of keys, so that it orders values exactly as an index does.
 import { contentOf, isPlainObject, type Span, type Value } from '@halley/model'
@@ -11,7 +12,10 @@ import {
 } from './definition.ts'
 import { checkedKey, fieldKey, indexTypeOf, invalid, spanOfBounds, spanOfRange } from './keys.ts'
 
-/** The ranges of index positions that `where` selects, in ascending order and without overlaps. @throws ModelError REQUEST_INVALID */
+/**
+ * The ranges of index positions that `where` selects, in ascending order and without overlaps.
+ * @throws ModelError REQUEST_INVALID
+ */
 export function spansOfRange(definition: IndexDefinition, range: IndexRange): Span[] {
   const { where } = range
   if (!isPlainObject(where)) return [spanOfRange(definition, range)]
@@ -61,7 +65,10 @@ type Keys = readonly string[]
 
 type Test = (keysOf: (field: string) => Keys) => boolean
 
-/** Checks a filter from an untrusted source, and returns its test. @throws ModelError REQUEST_INVALID */
+/**
+ * Checks a filter from an untrusted source, and returns its test.
+ * @throws ModelError REQUEST_INVALID
+ */
 export function compileFilter(
   definition: IndexDefinition,
   filter: unknown
@@ -109,11 +116,13 @@ export function compileFilter(
     const testWith = (encode: typeof keyOf) => {
       const listed = values && new Set(values.map(encode))
       const span = spanOfBounds(field, bounds, '', encode)
-      // A span bounds positions, in which an id follows the key. The zero byte stands in for that id.
+      // A span bounds positions, in which an id follows the key. The zero byte stands in for that
+      // id.
       return (key: string): boolean => (listed?.has(key) ?? true) && isInSpan(`${key}\0`, span)
     }
     const readings = [testWith(keyOf)]
-    // JSON has no dates, and a field of `with` has no declared type. So ISO text also stands for its date.
+    // JSON has no dates, and a field of `with` has no declared type. So ISO text also stands for
+    // its date.
     if (!Object.hasOwn(types, field) && bounds.prefix === undefined && given.every(dateOfText))
       readings.push(testWith((value) => keyOf(dateOfText(value) ?? value)))
     const asksForValue = values !== undefined || given.length > 0
@@ -129,7 +138,10 @@ export function compileFilter(
   }
 }
 
-/** The date that a text such as 2026-01-31 or 2026-01-31T12:00:00Z names. Undefined for any other value. */
+/**
+ * The date that a text such as 2026-01-31 or 2026-01-31T12:00:00Z names. Undefined for any other
+ * value.
+ */
 export function dateOfText(value: unknown): Date | undefined {
   if (typeof value !== 'string') return undefined
   const [, day = ''] = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]{5,18}(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? []
@@ -138,7 +150,10 @@ export function dateOfText(value: unknown): Date | undefined {
   return new Date(day).toJSON()?.startsWith(day) && !Number.isNaN(date.getTime()) ? date : undefined
 }
 
-/** The keys of a field's value. A value that cannot be a key, such as an object, gives none: it equals no value and lies in no range. */
+/**
+ * The keys of a field's value. A value that cannot be a key, such as an object, gives none: it
+ * equals no value and lies in no range.
+ */
 function keysOfValue(value: Value = null): Keys {
   const items = value instanceof Set ? contentOf(value) : Array.isArray(value) ? value : [value]
   return items.flatMap((item) =>

@@ -1,33 +1,47 @@
-// The indexes of an ordered class, their queries and their pages, as plain data. No code runs to keep an index: each Raft group derives the
-// entries of its own instances from their states (docs/internals/ordered.md).
+// The indexes of an ordered class, their queries and their pages, as plain data. No code runs to
+// keep an index: each Raft group derives the entries of its own instances from their states
+// (docs/internals/ordered.md).
 //
-// A version's definitions are `versions[n].indexes` in the class's record (ordered/classes/src/classes/record.ts), as `IndexDefinitions`. The groups
-// keep those of the latest version, and during a canary those of the stable version too. A deploy only has to write the record.
+// A version's definitions are `versions[n].indexes` in the class's record
+// (ordered/classes/src/classes/record.ts), as `IndexDefinitions`. The groups keep those of the
+// latest version, and during a canary those of the stable version too. A deploy only has to write
+// the record.
 import { isPlainObject, ModelError, type Value } from '@halley/model'
 
-/** A part of a key. Text is in the order of its code points. A field that is missing counts as null, which comes first. */
+/**
+ * A part of a key. Text is in the order of its code points. A field that is missing counts as null,
+ * which comes first.
+ */
 export type IndexValue = null | boolean | number | bigint | Date | string
 
 export const INDEX_TYPES = ['boolean', 'number', 'bigint', 'date', 'string'] as const
 
 export type IndexType = (typeof INDEX_TYPES)[number]
 
-/** The type of each field of a key, in turn. Undefined where it is not known, or the value is null. */
+/**
+ * The type of each field of a key, in turn. Undefined where it is not known, or the value is null.
+ */
 export type KeyTypes = readonly (IndexType | undefined)[]
 
 export interface IndexDefinition {
   /**
-   * The fields by which the entries are sorted. A dot leads into an object: `address.city`. One field may be an array or a Set, which gives
-   * an entry for each item; `bids.user` and `bids.amount` then belong to the same item.
+   * The fields by which the entries are sorted. A dot leads into an object: `address.city`. One
+   * field may be an array or a Set, which gives an entry for each item; `bids.user` and
+   * `bids.amount` then belong to the same item.
    */
   readonly key: readonly string[]
-  /** Only instances in which this field is truthy, or in which all these fields have these values. */
+  /**
+   * Only instances in which this field is truthy, or in which all these fields have these values.
+   */
   readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
   /** Further fields of the instance that an entry carries. */
   readonly with?: readonly string[]
   /** No call may give an instance a key that another has, unless the key has a null. */
   readonly unique?: boolean
-  /** The types of the key's fields, or of their items, where the deploy can know them. A call that stores another type, except null, fails. */
+  /**
+   * The types of the key's fields, or of their items, where the deploy can know them. A call that
+   * stores another type, except null, fails.
+   */
   readonly types?: Readonly<Record<string, IndexType>>
 }
 
@@ -94,16 +108,25 @@ export type IndexCondition =
         readonly not?: IndexCondition
       })
 
-/** Conditions for fields of `key` and `with`, which must all hold. `or` has a list of filters, of which one must hold. */
+/**
+ * Conditions for fields of `key` and `with`, which must all hold. `or` has a list of filters, of
+ * which one must hold.
+ */
 export interface IndexFilter {
   readonly [field: string]: IndexCondition | readonly IndexFilter[]
 }
 
 /** Which entries to count. */
 export interface IndexRange {
-  /** Values or lists of values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
+  /**
+   * Values or lists of values for the first fields of the key, and bounds for the next one:
+   * `{ seller: 'ann', endsAt: { gte: now } }`.
+   */
   readonly where?: Readonly<Record<string, IndexValue | IndexBounds | IndexValues>> | undefined
-  /** Leaves out entries that `where` has selected, before the page is cut: `{ status: { not: 'closed' } }`. */
+  /**
+   * Leaves out entries that `where` has selected, before the page is cut:
+   * `{ status: { not: 'closed' } }`.
+   */
   readonly filter?: IndexFilter | undefined
 }
 
@@ -119,7 +142,10 @@ export interface IndexQuery extends IndexRange {
 export interface IndexItem {
   /** The id of the instance. Entries with equal keys are in the order of their ids. */
   readonly id: string
-  /** The fields of the key and of `with`, by their names in the definition. A list in the key is represented by the entry's item. */
+  /**
+   * The fields of the key and of `with`, by their names in the definition. A list in the key is
+   * represented by the entry's item.
+   */
   readonly fields: Readonly<Record<string, Value>>
 }
 
@@ -128,13 +154,20 @@ export interface IndexPage {
   readonly items: readonly IndexItem[]
   /** The cursor of the next page. Absent on the last one. */
   readonly next?: string
-  /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
+  /**
+   * The page is not full, because it has scanned as many entries as one query may. `next` continues
+   * the scan.
+   */
   readonly isPartial?: true
-  /** A deploy of a very large class is in progress, and this result may miss instances or their latest changes. */
+  /**
+   * A deploy of a very large class is in progress, and this result may miss instances or their
+   * latest changes.
+   */
   readonly isProvisional?: true
   /**
-   * How many instances the index cannot hold, if any, such as those with a key of the wrong type. A call cannot store such a state, but it
-   * may be older than the index, or imported. `IndexStatus` names them.
+   * How many instances the index cannot hold, if any, such as those with a key of the wrong type. A
+   * call cannot store such a state, but it may be older than the index, or imported. `IndexStatus`
+   * names them.
    */
   readonly unindexed?: number
 }
@@ -149,7 +182,10 @@ export interface IndexStatus {
   readonly name: string
   /** The index as the class declares it. */
   readonly definition: IndexDefinition
-  /** - `replaced`: an earlier definition, which serves until the new one is ready, and stays during a rollout */
+  /**
+   * - `replaced`: an earlier definition, which serves until the new one is ready, and stays during
+   *   a rollout
+   */
   readonly state: 'building' | 'ready' | 'replaced'
   /** How many of the groups have built it. */
   readonly groups: {
@@ -162,7 +198,9 @@ export interface IndexStatus {
   readonly scanned: number
   /** Why the build is stalled at present. */
   readonly stalled?: string
-  /** Why queries fail although the index is built: some instances run a version with other fields. */
+  /**
+   * Why queries fail although the index is built: some instances run a version with other fields.
+   */
   readonly blocked?: string
   /** How many entries the index has. */
   readonly entries: number
@@ -177,9 +215,14 @@ export interface IndexStatus {
     /** Why the index cannot hold it. */
     readonly reason: string
   }[]
-  /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */
+  /**
+   * On an open network: the groups that refused this node, as `group 3`. The state and the counts
+   * are those of the others.
+   */
   readonly silent?: readonly string[]
-  /** The duplicates in a unique index that all groups have built. Only in the status of its class. */
+  /**
+   * The duplicates in a unique index that all groups have built. Only in the status of its class.
+   */
   readonly duplicates?: Duplicates
 }
 

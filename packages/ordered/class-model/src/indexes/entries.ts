@@ -1,7 +1,9 @@
-// Derives the entries that an instance has in an index from its state, and turns an entry back into an item of a page.
+// Derives the entries that an instance has in an index from its state, and turns an entry back into
+// an item of a page.
 //
-// An entry is stored under its position: the index key, followed by the id of the instance (keys.ts). Its value holds the instance's expiry time, the
-// full id if the position has only a shortened one, and the fields that the definition lists in `with`.
+// An entry is stored under its position: the index key, followed by the id of the instance
+// (keys.ts). Its value holds the instance's expiry time, the full id if the position has only a
+// shortened one, and the fields that the definition lists in `with`.
 
 import {
   type Attachment,
@@ -46,7 +48,10 @@ export interface Indexed {
 
 export const NOT_INDEXED: Indexed = { entries: new Map(), bytes: 0, types: [] }
 
-/** A position holds at most this many bytes of an id. A longer id is cut off there, and followed by its hash. */
+/**
+ * A position holds at most this many bytes of an id. A longer id is cut off there, and followed by
+ * its hash.
+ */
 const ID_BYTES = 256
 const HASH_DIGITS = 32
 
@@ -128,7 +133,10 @@ export class Indexer {
     return { entries, bytes, types, isExpiring: expiresAt !== undefined }
   }
 
-  /** The items of the list among the key's fields, each of which gets an entry. Without a list: one `undefined`, for the only entry. */
+  /**
+   * The items of the list among the key's fields, each of which gets an entry. Without a list: one
+   * `undefined`, for the only entry.
+   */
   #items(fields: Value): readonly (Item | undefined)[] {
     let found: readonly Value[] | ReadonlySet<Value> | undefined
     for (const path of this.#key) {
@@ -154,7 +162,10 @@ export class Indexer {
         }))
   }
 
-  /** The index key of one entry. @param types the field types that earlier items had. This item's are added */
+  /**
+   * The index key of one entry.
+   * @param types the field types that earlier items had. This item's are added
+   */
   #keyOf(fields: Value, item: Item | undefined, types: (IndexType | undefined)[]): string {
     let key = ''
     for (let at = 0; at < this.#key.length; at++) {
@@ -199,7 +210,10 @@ function propertyOf(value: Value | undefined, name: string): Value | undefined {
   return isPlainObject(value) && Object.hasOwn(value, name) ? (value[name] as Value) : undefined
 }
 
-/** The value at a dotted path. A path through the key's list continues in `item`. @param isKey whether a path that ends at the list gives `item` too */
+/**
+ * The value at a dotted path. A path through the key's list continues in `item`.
+ * @param isKey whether a path that ends at the list gives `item` too
+ */
 function valueAt(
   fields: Value,
   path: readonly string[],

@@ -1,12 +1,16 @@
-// The keys of index entries, as bytes that sort like their values. Like all keys of a group's state, they are written as Latin-1 text.
+// The keys of index entries, as bytes that sort like their values. Like all keys of a group's
+// state, they are written as Latin-1 text.
 //
 //   position   each field of the key · the id of the instance
 //   field      a tag for its type · its value
-//   number     the eight bytes of its double, with the sign bit flipped; all bits flipped if it is negative. A date is its milliseconds
-//   bigint     its sign · the length of its magnitude in two bytes · the magnitude; the last two flipped if it is negative
+//   number     the eight bytes of its double, with the sign bit flipped; all bits flipped if it is
+//              negative. A date is its milliseconds
+//   bigint     its sign · the length of its magnitude in two bytes · the magnitude; the last two
+//              flipped if it is negative
 //   text       its UTF-8 bytes, with 0 and 1 escaped as `1 1` and `1 2` · 0
 //
-// No field and no id begins with the byte 255, and UTF-8 does not have it. So that byte is an upper bound for all that continues a key.
+// No field and no id begins with the byte 255, and UTF-8 does not have it. So that byte is an upper
+// bound for all that continues a key.
 import { isPlainObject, keyText, ModelError, type Span, textKey } from '@halley/model'
 import {
   INDEX_LIMITS,
@@ -53,7 +57,10 @@ export function fieldKey(value: IndexValue): string {
   }
 }
 
-/** The values of a position's fields, and the bytes that follow them. @throws ModelError MESSAGE_INVALID */
+/**
+ * The values of a position's fields, and the bytes that follow them.
+ * @throws ModelError MESSAGE_INVALID
+ */
 export function splitPosition(
   position: string,
   fields: number
@@ -86,7 +93,10 @@ export function splitPosition(
   return { values, rest: position.slice(at) }
 }
 
-/** The first field of a position whose value is neither null nor of its declared type. @throws ModelError MESSAGE_INVALID */
+/**
+ * The first field of a position whose value is neither null nor of its declared type.
+ * @throws ModelError MESSAGE_INVALID
+ */
 export function mistypedField(
   position: string,
   declared: KeyTypes
@@ -117,7 +127,8 @@ export function spanOfRange(
         `the key is sorted by ${field} first, so "where" needs a value for that field too`
       )
     const wanted = where[field]
-    // Ignoring the condition would be unsafe: `{ owner: user }` would select everybody's entries if `user` is undefined.
+    // Ignoring the condition would be unsafe: `{ owner: user }` would select everybody's entries if
+    // `user` is undefined.
     if (wanted === undefined)
       throw invalid(`${field} is undefined in "where"; give it a value, or null, or leave it out`)
     const declared = Object.hasOwn(types, field) ? types[field] : undefined
@@ -129,7 +140,10 @@ export function spanOfRange(
   return { after: start, before: start + END }
 }
 
-/** The positions whose next field is within bounds such as `{ gte: 5 }`. @param start the key of the fields before it */
+/**
+ * The positions whose next field is within bounds such as `{ gte: 5 }`.
+ * @param start the key of the fields before it
+ */
 export function spanOfBounds(
   field: string,
   bounds: Record<string, unknown>,
@@ -162,7 +176,10 @@ export function spanOfBounds(
   return { after: start + lower.sort().at(-1), before: start + upper.sort()[0] }
 }
 
-/** Checks and encodes a value of a query. @param before the bytes that the earlier fields of the key take */
+/**
+ * Checks and encodes a value of a query.
+ * @param before the bytes that the earlier fields of the key take
+ */
 export function checkedKey(
   field: string,
   value: unknown,

@@ -1,5 +1,6 @@
-// `node.activity`: gathers from all nodes the log lines and the call counts of a class, and the free disk space. Each node keeps only its own
-// (packages/dht/local-client/src/logs.ts, tally.ts), and nothing travels until somebody asks.
+// `node.activity`: gathers from all nodes the log lines and the call counts of a class, and the
+// free disk space. Each node keeps only its own (packages/dht/local-client/src/logs.ts, tally.ts),
+// and nothing travels until somebody asks.
 // Logs may be private, so a node answers only the peers that may also export its objects.
 
 import { checked, invalidRequest, Logs, refuseUnknown } from '@halley/local-client'
@@ -61,7 +62,8 @@ export class ClassActivity implements Activity {
     if (id !== undefined) checked(() => instanceKey(name, id))
     const cursor = next === undefined ? {} : readCursor(next)
     if (cursor === undefined) throw invalidRequest('"next" is that of an earlier answer')
-    // The cursor names each node by the end of its id, which keeps it short enough for a URL in a large cluster.
+    // The cursor names each node by the end of its id, which keeps it short enough for a URL in a
+    // large cluster.
     const short = (node: string): string => `~${node.slice(-8)}`
     this.#checkKnown(name)
     const { reports, silent } = await this.#askAll((node) => ({
@@ -92,7 +94,8 @@ export class ClassActivity implements Activity {
   async disks(): Promise<Disks> {
     const { self, mayRead } = this.#parts
     const { reports, silent } = await this.#askAll(() => ({}))
-    // An undo checks the free space first (tools/exports/src/undo/bring-back.ts). So reports of untrusted nodes are ignored, or they could stop it.
+    // An undo checks the free space first (tools/exports/src/undo/bring-back.ts). So reports of
+    // untrusted nodes are ignored, or they could stop it.
     const strangers = [...reports.keys()].filter((node) => node !== self && !mayRead(node))
     const disks = [...reports].flatMap(([node, { freeBytes }]) =>
       freeBytes === undefined || strangers.includes(node) ? [] : { node, freeBytes }
@@ -131,7 +134,10 @@ export class ClassActivity implements Activity {
     return { ...NOTHING, lines, hasMore: lines.length < all.length, lost: lost && lines.length > 0 }
   }
 
-  /** Throws CLASS_UNKNOWN (through `usable`) for an unknown class. It uses this node's copy of the catalog, so logs can be read without a majority. */
+  /**
+   * Throws CLASS_UNKNOWN (through `usable`) for an unknown class. It uses this node's copy of the
+   * catalog, so logs can be read without a majority.
+   */
   #checkKnown(name: string): void {
     const { records } = this.#parts.catalog()
     if (!records.has(checked(() => parseClassName(name)))) usable(name, undefined, records)

@@ -1,5 +1,5 @@
-// The public types of `node.activity`: what the instances of a class have logged, how they have failed, and how their methods are used
-// (docs/build/testing.md).
+// The public types of `node.activity`: what the instances of a class have logged, how they have
+// failed, and how their methods are used (docs/build/testing.md).
 import type { LogLine } from '@halley/local-client'
 
 /** Each method asks all nodes. @throws HalleyError CLASS_UNKNOWN, REQUEST_INVALID */
@@ -58,7 +58,10 @@ export interface MethodSummary {
   readonly calls: number
   /** The calls that have failed, in the method or on their way. */
   readonly errors: number
-  /** From the arrival of a call at a node to its answer. The percentiles are estimated from a histogram. */
+  /**
+   * From the arrival of a call at a node to its answer. The percentiles are estimated from a
+   * histogram.
+   */
   readonly meanMs: number
   /** The median duration of a call, in milliseconds. */
   readonly p50Ms: number
@@ -66,7 +69,10 @@ export interface MethodSummary {
   readonly p99Ms: number
 }
 
-/** Failures with the same code, line and message, apart from numbers and ids in it. The other fields are those of the latest one. */
+/**
+ * Failures with the same code, line and message, apart from numbers and ids in it. The other fields
+ * are those of the latest one.
+ */
 export interface FailureGroup {
   /** The code of the error. */
   readonly code: string
@@ -86,7 +92,10 @@ export interface FailureGroup {
   readonly firstAt: number
   /** When the latest one happened, in milliseconds since 1970. */
   readonly lastAt: number
-  /** This line has failed with so many different messages that the further ones are counted together here. */
+  /**
+   * This line has failed with so many different messages that the further ones are counted together
+   * here.
+   */
   readonly isMixed?: true
 }
 

@@ -1,5 +1,5 @@
-// What nodes ask each other about a class, and their answers: JSON in the messages `inquiry` and `report`. A peer may send anything, so
-// each field is checked, and unknown ones are dropped.
+// What nodes ask each other about a class, and their answers: JSON in the messages `inquiry` and
+// `report`. A peer may send anything, so each field is checked, and unknown ones are dropped.
 import { isClassName, isPlainObject } from '@halley/model'
 import type { FailureGroup, InstanceLine } from './api.ts'
 import { type Counts, type MethodCounts, TALLY_LIMITS } from './tally.ts'
@@ -7,7 +7,8 @@ import { type Counts, type MethodCounts, TALLY_LIMITS } from './tally.ts'
 /**
  * - `{}` asks for the node's free disk space
  * - `{ name }` asks for the counts of that class's calls and failures (tally.ts)
- * - `{ name, after }` asks for its log lines with a higher `seq`, and with `id` only for those of one instance. `lost` reports that some were dropped
+ * - `{ name, after }` asks for its log lines with a higher `seq`, and with `id` only for those of
+ *   one instance. `lost` reports that some were dropped
  */
 export interface Inquiry {
   readonly name?: string
@@ -22,7 +23,10 @@ export interface Report extends Counts {
   readonly freeBytes?: number | undefined
 }
 
-/** The lines in one report, and their characters. JSON may take six bytes for a character, and a report has to fit into a frame. */
+/**
+ * The lines in one report, and their characters. JSON may take six bytes for a character, and a
+ * report has to fit into a frame.
+ */
 export const PAGE = { lines: 1_000, characters: 150_000 }
 
 type Check = (value: unknown) => boolean
@@ -42,7 +46,10 @@ const listOf =
   (max: number, check: Check): Check =>
   (value) =>
     Array.isArray(value) && value.length <= max && value.every(check)
-/** Checks an object against a shape. It also deletes the fields that the shape lacks, so that they never reach a client. */
+/**
+ * Checks an object against a shape. It also deletes the fields that the shape lacks, so that they
+ * never reach a client.
+ */
 const fits =
   <T>(shape: Shape<T>): Check =>
   (value) =>
@@ -105,7 +112,10 @@ export function readReport(body: Uint8Array): Report | undefined {
   return read(body, isReport)
 }
 
-/** For each node, the number of its last line that was read. @returns undefined if the text is no cursor */
+/**
+ * For each node, the number of its last line that was read.
+ * @returns undefined if the text is no cursor
+ */
 export function readCursor(text: string): Record<string, number> | undefined {
   return read(
     Buffer.from(text, 'base64url'),

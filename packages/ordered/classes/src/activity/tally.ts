@@ -1,8 +1,9 @@
-// Counts the calls and failures of classes at one node, and adds up the counts of several nodes. A call counts at the node of its client,
-// which sees its whole latency. A failure counts where the code ran, so those of timers, messages and upgrades count too.
+// Counts the calls and failures of classes at one node, and adds up the counts of several nodes. A
+// call counts at the node of its client, which sees its whole latency. A failure counts where the
+// code ran, so those of timers, messages and upgrades count too.
 //
-// Memory is bounded whatever the code throws: texts are truncated, one line of code has only a few groups of failures, and a class drops its least
-// recent group.
+// Memory is bounded whatever the code throws: texts are truncated, one line of code has only a few
+// groups of failures, and a class drops its least recent group.
 
 import { bucketOf, TIMING_BOUNDS } from '@halley/local-client'
 import { type Failure, LruMap } from '@halley/model'
@@ -37,7 +38,9 @@ export const TALLY_LIMITS = {
 export class Tally {
   readonly #classes = new Map<string, ClassTally>()
 
-  /** @param methods those of the class. A caller may make a name up, and such calls are not counted */
+  /**
+   * @param methods those of the class. A caller may make a name up, and such calls are not counted
+   */
   called(
     name: string,
     methods: readonly { readonly name: string }[],
@@ -64,7 +67,10 @@ export class Tally {
     if (hasFailed) counts.errors++
   }
 
-  /** @param failure as the cores have it, with `details`, or as the sandbox has it, with the same fields at its top */
+  /**
+   * @param failure as the cores have it, with `details`, or as the sandbox has it, with the same
+   *   fields at its top
+   */
   failed(name: string, id: string, source: string, failure: Failure, at: number): void {
     const fields: Record<string, unknown> = { ...failure, ...failure.details }
     const { thrown, thrownMessage, file, line } = fields
@@ -79,7 +85,8 @@ export class Tally {
     }
     const isAtLine = (other: FailureGroup) =>
       other.line === latest.line && other.file === latest.file
-    // Failures without a line, such as exceeded limits, are told apart by their codes, which are Halley's own.
+    // Failures without a line, such as exceeded limits, are told apart by their codes, which are
+    // Halley's own.
     const isSibling = (other: FailureGroup) =>
       isAtLine(other) && (line !== undefined || other.code === latest.code)
     const isNewGroup = failures.peek(keyOf(latest)) === undefined
@@ -113,7 +120,10 @@ function cut(text: unknown): string {
   return Buffer.from(String(text).slice(0, TALLY_LIMITS.characters)).toString()
 }
 
-/** The key by which failures are grouped. Words with a digit are ignored, because they are usually data: amounts, dates and ids. */
+/**
+ * The key by which failures are grouped. Words with a digit are ignored, because they are usually
+ * data: amounts, dates and ids.
+ */
 function keyOf({ code, message, file, line, isMixed }: FailureGroup): string {
   const pattern = () => message.replace(/[\w.:-]+/g, (word) => (/\d/.test(word) ? '0' : word))
   return JSON.stringify(isMixed ? [file, line ?? code] : [file, line, code, pattern()])

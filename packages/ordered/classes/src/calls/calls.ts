@@ -1,8 +1,10 @@
-// Where a call of a method begins, at the client's node; docs/internals/architecture.md tells its whole life. This file finds the class in
-// the catalog (classes/catalog.ts), and names the version that the instance should have. The object's coordinator creates or upgrades the
-// instance if needed (dht/objects/src/events/instance.ts). A watch of a method is a watch of the instance's key, and of what the method
-// reads (reads.ts). The mode `call` may create the instance, and `call-existing` may not. `visit` is like `call`, but tells a workflow's
-// run that the caller is a visitor.
+// Where a call of a method begins, at the client's node; docs/internals/architecture.md tells its
+// whole life. This file finds the class in the catalog (classes/catalog.ts), and names the version
+// that the instance should have. The object's coordinator creates or upgrades the instance if
+// needed (dht/objects/src/events/instance.ts). A watch of a method is a watch of the instance's
+// key, and of what the method reads (reads.ts). The mode `call` may create the instance, and
+// `call-existing` may not. `visit` is like `call`, but tells a workflow's run that the caller is a
+// visitor.
 
 import {
   abortable,
@@ -40,7 +42,10 @@ import { type ClassParts, clientOf } from '../classes/parts.ts'
 import { beingUndone, type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
 import { afterReads, FollowedReads, InstanceReads, isSameError, withdrawsValue } from './reads.ts'
 
-/** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
+/**
+ * The rate at which visitors (clients with a page's shared token) at one address, or one signed-in
+ * user, may create instances through one node.
+ */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
 /** How many such addresses and users are remembered. */
 const CREATORS = 10_000
@@ -71,7 +76,10 @@ export class Calls {
     this.reads = new InstanceReads(parts, catalog)
   }
 
-  /** Calls a method of an instance. @param room the connection that makes the call. Only ../rooms passes it */
+  /**
+   * Calls a method of an instance.
+   * @param room the connection that makes the call. Only ../rooms passes it
+   */
   readonly call = async (
     name: string,
     id: string,
@@ -93,7 +101,8 @@ export class Calls {
       const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
-      // While an undo holds the class, calls wait. An emit (a room's call that writes nothing) need not, nor the access check, which is an emit.
+      // While an undo holds the class, calls wait. An emit (a room's call that writes nothing) need
+      // not, nor the access check, which is an emit.
       if (record.heldUntil !== undefined && room?.connection?.event !== 'emit')
         record = await this.#afterHold(name, record)
       const { version, hash } = targetOf(record, key)
@@ -131,8 +140,9 @@ export class Calls {
   }
 
   /**
-   * Makes a visitor's call, with a rate limit on new instances. Only the instance's node knows whether the call would create it. So the call is
-   * first made without the right to create, and repeated with that right once the visitor is charged.
+   * Makes a visitor's call, with a rate limit on new instances. Only the instance's node knows
+   * whether the call would create it. So the call is first made without the right to create, and
+   * repeated with that right once the visitor is charged.
    */
   async #visit(
     record: ClassRecord,
@@ -157,7 +167,8 @@ export class Calls {
   }
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
-    // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
+    // The arguments are taken now, but wrong ones are reported by the first result, like all
+    // errors.
     const payload = new Promise<Value>((resolve) => resolve(decodeBoxed(payloadOf(method, args))))
     payload.catch(() => 'the watch may never be read')
     return abortable(
@@ -166,7 +177,10 @@ export class Calls {
     )
   }
 
-  /** The results of a watch, without repetitions. An error is yielded too, unless waiting cannot cure it. */
+  /**
+   * The results of a watch, without repetitions. An error is yielded too, unless waiting cannot
+   * cure it.
+   */
   async *#results(
     name: string,
     id: string,
@@ -185,10 +199,12 @@ export class Calls {
       const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
         const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
-        // The error of a read from another instance never ends the watch: it may have any code, and can go away when that instance changes.
+        // The error of a read from another instance never ends the watch: it may have any code, and
+        // can go away when that instance changes.
         if (withdrawsValue(error)) lastResult = undefined
         else if (PERMANENT_ERRORS.test(error.code)) throw error
-        // The same refusal is not yielded twice. That would tell a watcher without access whenever the instance changes.
+        // The same refusal is not yielded twice. That would tell a watcher without access whenever
+        // the instance changes.
         const isKnown = lastError && withdrawsValue(lastError) && isSameError(lastError, error)
         lastError = error
         if (!isKnown) yield { ...lastResult, error }
@@ -213,7 +229,8 @@ export class Calls {
     const reader = { object: key, ...defined({ address: options.address }) }
     let outdated = new AbortController()
     const followed = new FollowedReads(this.reads, () => outdated.abort())
-    // The consumer may never ask for another result, so `finally` alone would not stop following the reads.
+    // The consumer may never ask for another result, so `finally` alone would not stop following
+    // the reads.
     options.signal?.addEventListener('abort', () => followed.stop())
     try {
       do {
@@ -228,7 +245,10 @@ export class Calls {
     }
   }
 
-  /** Aborts `outdated` when the class gets a new version, because an instance that does not exist yet would not notice the deploy. */
+  /**
+   * Aborts `outdated` when the class gets a new version, because an instance that does not exist
+   * yet would not notice the deploy.
+   */
   async *#changesOfVersion(
     name: string,
     key: string,

@@ -1,6 +1,8 @@
-// Takes an HTTP request to an instance whose class has asked for that (docs/build/classes.md). It travels as a call, and so is a transaction.
+// Takes an HTTP request to an instance whose class has asked for that (docs/build/classes.md). It
+// travels as a call, and so is a transaction.
 //
-// The gateway serves the response from the origin of the console and of the API. So the headers are filtered here, in both directions.
+// The gateway serves the response from the origin of the console and of the API. So the headers are
+// filtered here, in both directions.
 
 import { readAtMost } from '@halley/clock/streams'
 import { HalleyError } from '@halley/local-client'
@@ -12,7 +14,10 @@ import { takesCalls } from '../classes/record.ts'
 /** Cookies belong to the origin, not to a class. */
 const WITHHELD = /^(cookie2?|proxy-authorization|sec-websocket-.*|halley-.*)$/
 
-/** Response headers that are removed: those of the connection, and those that instruct a proxy, or a browser about the whole origin. */
+/**
+ * Response headers that are removed: those of the connection, and those that instruct a proxy, or a
+ * browser about the whole origin.
+ */
 const DROPPED = new RegExp(
   `^(${[
     'connection|keep-alive|content-length|transfer-encoding|trailer|upgrade|proxy-.*|halley-.*|x-request-id',
@@ -22,7 +27,10 @@ const DROPPED = new RegExp(
   ].join('|')})$`
 )
 
-/** This Content-Security-Policy gives a page an origin of its own, so that it can read neither the console's storage nor its token. */
+/**
+ * This Content-Security-Policy gives a page an origin of its own, so that it can read neither the
+ * console's storage nor its token.
+ */
 const SANDBOX = 'sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads'
 
 function tooLarge(): HalleyError {
@@ -62,7 +70,8 @@ function responseOf(value: Value): Response {
       DROPPED.test(name) ? [] : [[name, text] as [string, string]]
     )
   )
-  // The class's own policy cannot weaken the sandbox, because a browser enforces each of several policies.
+  // The class's own policy cannot weaken the sandbox, because a browser enforces each of several
+  // policies.
   const policy = kept.get('content-security-policy')
   kept.set('content-security-policy', policy === null ? SANDBOX : `${SANDBOX}, ${policy}`)
   kept.set('x-content-type-options', 'nosniff')

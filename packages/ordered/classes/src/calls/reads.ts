@@ -1,5 +1,6 @@
-// Follows what a watched method or query function has read of other instances (dht/model/src/reads.ts). The watcher's node watches each read
-// like any method, and runs the reader again when one gives another result than the reader has seen.
+// Follows what a watched method or query function has read of other instances
+// (dht/model/src/reads.ts). The watcher's node watches each read like any method, and runs the
+// reader again when one gives another result than the reader has seen.
 
 import { HalleyError, type MethodChange, readsThrough } from '@halley/local-client'
 import {
@@ -21,10 +22,16 @@ import { type Catalog, usable } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { latestOf, targetOf } from '../classes/record.ts'
 
-/** The key of the instance or the query functions that read, and the address of the watcher who pays for following. */
+/**
+ * The key of the instance or the query functions that read, and the address of the watcher who pays
+ * for following.
+ */
 export type Reader = Pick<Caller, 'address'> & { readonly object: string }
 
-/** The pause before the reader runs again if a read differs at once. It may do so each time, as when the node has no room for its watch. */
+/**
+ * The pause before the reader runs again if a read differs at once. It may do so each time, as when
+ * the node has no room for its watch.
+ */
 const REPEAT_MS = 250
 
 export class InstanceReads {
@@ -36,7 +43,10 @@ export class InstanceReads {
     this.#catalog = catalog
   }
 
-  /** For a query function. The reads of a method begin at its leader (interfaces/cores/src/ordered.ts). */
+  /**
+   * For a query function. The reads of a method begin at its leader
+   * (interfaces/cores/src/ordered.ts).
+   */
   async read(read: InstanceRead, object: string): Promise<ClientResponse> {
     const found = await receiverOf(this.#catalog, read.key)
     if ('code' in found) return { ok: false, failure: found }
@@ -47,7 +57,8 @@ export class InstanceReads {
   }
 
   /**
-   * Charges a visitor for a run of a watched method that has read, also if its result is the same as before.
+   * Charges a visitor for a run of a watched method that has read, also if its result is the same
+   * as before.
    * @param path `CLASS/ID/METHOD`
    */
   charge(
@@ -62,7 +73,10 @@ export class InstanceReads {
     this.#parts.queries?.onPrice?.({ node: this.#parts.self, address, path, isWatch: true, ms })
   }
 
-  /** Resolves with true when the read gives another result or a final failure, and with false on a temporary one, or if its watch ends or `stop` aborts. */
+  /**
+   * Resolves with true when the read gives another result or a final failure, and with false on a
+   * temporary one, or if its watch ends or `stop` aborts.
+   */
   async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<boolean> {
     for (let isFirst = true; !stop.aborted;) {
       // A deploy may change the result without changing the instance.
@@ -75,7 +89,8 @@ export class InstanceReads {
           let isSame = digest === seen.digest
           if (!isSame && isFirst) {
             await this.#parts.sleep(REPEAT_MS)
-            // Another result at the same revision comes from a deploy, or from a method that reads the clock. Only the latter keeps changing.
+            // Another result at the same revision comes from a deploy, or from a method that reads
+            // the clock. Only the latter keeps changing.
             if (response.ok && revision === seen.revision) {
               const again = await this.read(seen, reader.object)
               isSame = again.ok && seenRead(seen, again).digest !== digest
@@ -92,7 +107,10 @@ export class InstanceReads {
     return false
   }
 
-  /** The responses of a watch of the read. If its class cannot be found, that failure is the only one, and the watch idles until `signal` aborts. */
+  /**
+   * The responses of a watch of the read. If its class cannot be found, that failure is the only
+   * one, and the watch idles until `signal` aborts.
+   */
   async *#responses(
     read: InstanceRead,
     reader: Reader,
@@ -114,7 +132,10 @@ export class InstanceReads {
   }
 }
 
-/** The version that an instance should have when it gets a message. If the catalog is unreadable: CLASS_UNAVAILABLE, and the message is retried. */
+/**
+ * The version that an instance should have when it gets a message. If the catalog is unreadable:
+ * CLASS_UNAVAILABLE, and the message is retried.
+ */
 export async function receiverOf(catalog: Catalog, key: string): Promise<ReadTarget | Failure> {
   const name = key.slice(0, key.indexOf('/'))
   try {
@@ -184,7 +205,10 @@ function nameOf({ key, payload, digest }: SeenRead): string {
   return `${digest} ${Buffer.from(payload).toString('base64')} ${key}`
 }
 
-/** Marks an error that a method or a query function has thrown after reading other instances. It withdraws the last value of a watch. */
+/**
+ * Marks an error that a method or a query function has thrown after reading other instances. It
+ * withdraws the last value of a watch.
+ */
 export function afterReads(error: HalleyError, reads: number): HalleyError {
   if (reads === 0 || error.details.method === undefined) return error
   return new HalleyError(error.code, error.message, { ...error.details, reads })

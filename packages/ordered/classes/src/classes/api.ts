@@ -1,5 +1,5 @@
-// The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
-// (docs/build/classes.md).
+// The public types of `node.classes`, which deploys and manages classes, and of `node.object`,
+// which calls their instances (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
 import type { IndexDefinitions, IndexStatus } from '@halley/class-model'
 import type { CallOptions, CallResult, WatchOptions } from '@halley/local-client'
@@ -12,20 +12,21 @@ export type { CallOptions, CallResult }
 
 export interface Classes extends IndexReader, RoomCommands {
   /**
-   * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle ones. Deploying
-   * the latest code again only changes its `percent`.
+   * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a
+   * sweep in the background upgrades the idle ones. Deploying the latest code again only changes
+   * its `percent`.
    * @throws HalleyError CODE_INVALID, CODE_TOO_LARGE, NO_MAJORITY, NOT_OWNER
    */
   deploy(name: string, options: ClassOptions): Promise<ClassView>
   /**
-   * Runs the upgrade to this code, with its migrations and indexes, on copies of the instances, a page at a time. Reports differences and
-   * failures, and stores nothing.
+   * Runs the upgrade to this code, with its migrations and indexes, on copies of the instances, a
+   * page at a time. Reports differences and failures, and stores nothing.
    * @throws HalleyError as `deploy`
    */
   tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade>
   /**
-   * Deploys earlier code again, as a new version for all instances. The state of an instance stays as it is, unless that code's onUpgrade
-   * changes it.
+   * Deploys earlier code again, as a new version for all instances. The state of an instance stays
+   * as it is, unless that code's onUpgrade changes it.
    * @param version default: the one before the rollout, unless that was rolled back itself
    */
   rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView>
@@ -37,9 +38,11 @@ export interface Classes extends IndexReader, RoomCommands {
   /** Continues a rollout that was paused. @throws HalleyError NOT_OWNER */
   resume(name: string, ownership?: Ownership): Promise<ClassView>
   /**
-   * Holds back the calls of a class, as `halley undo` does while it replaces the instances. A call waits a few seconds, and then fails with
-   * BUSY. Watches and queries continue. Nothing happens if there never was such a class.
-   * @param leaseMs the hold ends after this time, unless it is renewed. At most an hour; 0 ends it now
+   * Holds back the calls of a class, as `halley undo` does while it replaces the instances. A call
+   * waits a few seconds, and then fails with BUSY. Watches and queries continue. Nothing happens if
+   * there never was such a class.
+   * @param leaseMs the hold ends after this time, unless it is renewed. At most an hour; 0 ends it
+   *   now
    * @param options with `isRenewal`, it fails if the hold has run out
    * @throws HalleyError REQUEST_INVALID, NOT_OWNER, CONFLICT
    */
@@ -51,17 +54,26 @@ export interface Classes extends IndexReader, RoomCommands {
       readonly isRenewal?: boolean
     }
   ): Promise<void>
-  /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
+  /**
+   * Refuses all further calls, and deletes the class and its instances in the background, without
+   * asking their onDelete.
+   */
   remove(
     name: string,
     options?: Ownership & {
-      /** Removes a class whose creator is gone. On an open network, the other nodes have to name this one in `allowExport`. Default: false. */
+      /**
+       * Removes a class whose creator is gone. On an open network, the other nodes have to name
+       * this one in `allowExport`. Default: false.
+       */
       readonly force?: boolean
     }
   ): Promise<void>
   /** All deployed classes. */
   list(): Promise<readonly ClassView[]>
-  /** Counts the instances of the whole cluster by version. For an always-writable class, that reads all always-writable objects. */
+  /**
+   * Counts the instances of the whole cluster by version. For an always-writable class, that reads
+   * all always-writable objects.
+   */
   status(name: string): Promise<ClassStatus>
   /** The instances of the whole cluster, a page at a time, in no particular order. */
   instances(name: string, options?: InstancesOptions): Promise<InstancesPage>
@@ -70,13 +82,14 @@ export interface Classes extends IndexReader, RoomCommands {
   /** Counts the runs of a workflow by their state. */
   countRuns(name: string): Promise<RunCounts>
   /**
-   * How many of the runs have a `cleanupError` or an `inheritedCleanupError`. Undefined if the deployed
-   * version lacks the index for that, which the next deploy adds.
+   * How many of the runs have a `cleanupError` or an `inheritedCleanupError`. Undefined if the
+   * deployed version lacks the index for that, which the next deploy adds.
    */
   countFailedCleanups(name: string): Promise<number | undefined>
   /**
    * Calls a method. `node.object` is the typed form.
-   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the method throws, with `details.method`
+   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the method
+   *   throws, with `details.method`
    */
   call(
     name: string,
@@ -87,12 +100,14 @@ export interface Classes extends IndexReader, RoomCommands {
   ): Promise<CallResult>
   /**
    * Hands an HTTP request to `onRequest` of an instance, whose class has `static http = http()`.
-   * @throws HalleyError CLASS_UNKNOWN, VALUE_TOO_LARGE, …; what `onRequest` throws, with `details.method`
+   * @throws HalleyError CLASS_UNKNOWN, VALUE_TOO_LARGE, …; what `onRequest` throws, with
+   *   `details.method`
    */
   fetch(name: string, id: string, request: Request, options?: CallOptions): Promise<Response>
   /**
    * Watches a method that reads.
-   * @throws HalleyError METHOD_WRITES, CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the loop
+   * @throws HalleyError METHOD_WRITES, CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the
+   *   loop
    */
   watch(
     name: string,
@@ -101,13 +116,17 @@ export interface Classes extends IndexReader, RoomCommands {
     args?: readonly (Value | undefined)[],
     options?: Omit<WatchOptions, 'payload' | 'pin' | 'ownedBy'> &
       Pick<CallOptions, 'isVisitor'> & {
-        /** If the class is a workflow, this is called before the watch begins and before each result. It ends the watch by throwing. */
+        /**
+         * If the class is a workflow, this is called before the watch begins and before each
+         * result. It ends the watch by throwing.
+         */
         readonly authorizeRun?: () => void
       }
   ): AsyncGenerator<Watched<Value> & Pick<CallResult, 'revision'>, void, void>
   /**
    * Calls a [query function](../build/indexes.md). `node.queries` is the typed form.
-   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the function throws, with `details.method`
+   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the function
+   *   throws, with `details.method`
    */
   callQuery(
     name: string,
@@ -132,18 +151,30 @@ export interface Classes extends IndexReader, RoomCommands {
   ): AsyncGenerator<Watched<Value>, void, void>
 }
 
-/** The key of an [owner](../build/deploying.md#owners). On an open network, a new class belongs to it, and without one to the node that deploys it. */
+/**
+ * The key of an [owner](../build/deploying.md#owners). On an open network, a new class belongs to
+ * it, and without one to the node that deploys it.
+ */
 export type Ownership = {
-  /** The private key, as `createOperatorKey` or `halley keygen` made it. It does not leave this process. Default: none. */
+  /**
+   * The private key, as `createOperatorKey` or `halley keygen` made it. It does not leave this
+   * process. Default: none.
+   */
   readonly ownerKey?: string
-  /** Instead of the key, for a command from another process: what `proveOwner` made of it. Default: none. */
+  /**
+   * Instead of the key, for a command from another process: what `proveOwner` made of it. Default:
+   * none.
+   */
   readonly ownerProof?: string
 }
 
 export interface ClassOptions extends Ownership {
   /** What `readObject` gives for a file whose default export is a class. */
   readonly code: string
-  /** The percentage of the instances that get this version, from 1 to 100: below 100, a canary. A larger share includes the smaller ones. Default: 100. */
+  /**
+   * The percentage of the instances that get this version, from 1 to 100: below 100, a canary. A
+   * larger share includes the smaller ones. Default: 100.
+   */
   readonly percent?: number
   /** Stores nothing, but fails as the deploy would, and returns what it would. Default: false. */
   readonly dryRun?: boolean
@@ -165,17 +196,29 @@ export interface TriedUpgrade {
   readonly failed: number
   /** The instances that an index would no longer hold. `failures` says why. */
   readonly unindexed?: number
-  /** For each unique index: the instances that would have the key of an earlier one, and two that would share a key. */
+  /**
+   * For each unique index: the instances that would have the key of an earlier one, and two that
+   * would share a key.
+   */
   readonly duplicates?: readonly TriedDuplicates[]
-  /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 batches. */
+  /**
+   * The ids of instances whose migrations were tried only in part, because they take more than
+   * 2,000 batches.
+   */
   readonly unfinished?: readonly string[]
   /** Up to 100 kinds of differences. */
   readonly differences: readonly Difference[]
   /** Up to 100 kinds of failures. */
   readonly failures: readonly UpgradeFailure[]
-  /** The ids of instances that were not tried, because the upgrade uses their rows, and these take over 64 MiB. */
+  /**
+   * The ids of instances that were not tried, because the upgrade uses their rows, and these take
+   * over 64 MiB.
+   */
   readonly skipped: readonly string[]
-  /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
+  /**
+   * Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances
+   * may be missing.
+   */
   readonly silent: readonly string[]
   /** Some are `silent` because the network is open, and this node may list only its own part. */
   readonly isPartial?: true
@@ -238,7 +281,10 @@ export interface VersionView {
   readonly hash: string
   /** Milliseconds since 1970. */
   readonly deployedAt: number
-  /** The share of the instances that it had reached when the next version replaced it, unless that was all. */
+  /**
+   * The share of the instances that it had reached when the next version replaced it, unless that
+   * was all.
+   */
   readonly percent?: number
   /** A rollback has taken this code back. */
   readonly isRolledBack?: true
@@ -287,11 +333,17 @@ export interface ClassView {
   readonly queries?: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
-  /** Present while the sweep waits for [migrations](../build/deploying.md#migrating-many-rows). A status counts afresh. */
+  /**
+   * Present while the sweep waits for [migrations](../build/deploying.md#migrating-many-rows). A
+   * status counts afresh.
+   */
   readonly migrating?: Migrating
   /** Why the sweep cannot finish at present. It keeps trying. */
   readonly stalled?: string
-  /** From a deploy or a rollback: the public methods that the version before did not have. A first version has none. */
+  /**
+   * From a deploy or a rollback: the public methods that the version before did not have. A first
+   * version has none.
+   */
   readonly newMethods?: readonly string[]
   /** From a deploy or a rollback: what might surprise the author in this step, each with advice. */
   readonly warnings?: readonly string[]
@@ -352,7 +404,10 @@ export interface ClassStatus extends ClassView {
   readonly migrations?: readonly RunningMigration[]
   /** The class's indexes with the progress of their builds, if it has any. */
   readonly indexes?: readonly IndexStatus[]
-  /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
+  /**
+   * Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances
+   * may be missing.
+   */
   readonly silent: readonly string[]
   /** Some are `silent` because the network is open, and this node may list only its own part. */
   readonly isPartial?: true
@@ -373,7 +428,10 @@ export interface InstancesPage {
     /** The version of the class that the instance has. */
     readonly version: number
   }[]
-  /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
+  /**
+   * Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances
+   * may be missing.
+   */
   readonly silent: readonly string[]
   /** Some are `silent` because the network is open, and this node may list only its own part. */
   readonly isPartial?: true

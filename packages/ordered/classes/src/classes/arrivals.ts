@@ -1,11 +1,14 @@
-// Handles imports and recoveries for classes. It checks imported entries against the classes and their creators. It also restarts a class's sweep
-// (sweep.ts) when instances of earlier versions, or unfinished migrations, may have come back.
+// Handles imports and recoveries for classes. It checks imported entries against the classes and
+// their creators. It also restarts a class's sweep (sweep.ts) when instances of earlier versions,
+// or unfinished migrations, may have come back.
 //
-// The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can arrive after the
-// instance. The importing node marks the class in the catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
+// The sweep waits for the end of the import, because an upgrade needs the former code and may send,
+// and both code and sends can arrive after the instance. The importing node marks the class in the
+// catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
 //
-// The catalog has the record of each class (record.ts). A seed is a hand-written entry, which `Seeds` turns into an instance. On an open network, the
-// nodes that store an instance refuse its import with NO_IMPORTER until the class's creator has named the importing node (guard.ts).
+// The catalog has the record of each class (record.ts). A seed is a hand-written entry, which
+// `Seeds` turns into an instance. On an open network, the nodes that store an instance refuse its
+// import with NO_IMPORTER until the class's creator has named the importing node (guard.ts).
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
 import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
@@ -23,9 +26,15 @@ const QUIET_MS = 2_000
 /** How often the mark is renewed: a third of the time for which sweeps wait for it. */
 const RENEW_MS = 5_000
 const CHECK_MS = 500
-/** The longest that an import waits to mark the catalog, because always-writable objects must be importable without a majority. */
+/**
+ * The longest that an import waits to mark the catalog, because always-writable objects must be
+ * importable without a majority.
+ */
 const CATALOG_WAIT_MS = 1_000
-/** A hold (`Classes.hold`) must have this long left, so that it outlasts the import that relies on it, also by the clocks of other nodes. */
+/**
+ * A hold (`Classes.hold`) must have this long left, so that it outlasts the import that relies on
+ * it, also by the clocks of other nodes.
+ */
 const HOLD_MARGIN_MS = 15_000
 /** How long this node may import the instances of a class, once its creator has named it. */
 const IMPORTER_MS = 300_000
@@ -34,7 +43,10 @@ export class Arrivals {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
   readonly #seeds: Seeds
-  /** The classes to sweep after the import, and when each one's mark (`isImporting`) was last renewed. */
+  /**
+   * The classes to sweep after the import, and when each one's mark (`isImporting`) was last
+   * renewed.
+   */
   readonly #due = new Map<string, number>()
   /** The writes of the catalog in flight that name this node as an importer, by class. */
   readonly #naming = new Map<string, Promise<void>>()
@@ -48,7 +60,10 @@ export class Arrivals {
     this.#seeds = seeds
   }
 
-  /** Checks an entry of an import against the classes, and changes nothing. @param key marked as ordered, if the object is */
+  /**
+   * Checks an entry of an import against the classes, and changes nothing.
+   * @param key marked as ordered, if the object is
+   */
   readonly admit = async (
     key: string,
     versions: readonly ExportedVersion[],
@@ -130,8 +145,8 @@ export class Arrivals {
   }
 
   /**
-   * Names this node in the catalog, so that the replicas take its imports (guard.ts). They do not get the owner's proof instead, because any of
-   * them could then act as the owner.
+   * Names this node in the catalog, so that the replicas take its imports (guard.ts). They do not
+   * get the owner's proof instead, because any of them could then act as the owner.
    */
   #becomeImporter(name: string, ownership: Ownership): Promise<void> {
     const { self, wall } = this.#parts
@@ -153,7 +168,10 @@ export class Arrivals {
     )
   }
 
-  /** Imports the catalog, and restarts the sweeps of its classes: instances may have arrived before their class, or its present version. */
+  /**
+   * Imports the catalog, and restarts the sweeps of its classes: instances may have arrived before
+   * their class, or its present version.
+   */
   importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
     const change: Change = (name, ...records) => {
       const record = this.#asCreator(ownership)(name, ...records)
@@ -164,7 +182,10 @@ export class Arrivals {
     return this.importing(() => this.#catalog.import(value, change, ownership))
   }
 
-  /** Restarts all sweeps after a recovery. A group may have lost an upgrade or a removal, and the catalog's group may be behind the instances. */
+  /**
+   * Restarts all sweeps after a recovery. A group may have lost an upgrade or a removal, and the
+   * catalog's group may be behind the instances.
+   */
   async recovered(): Promise<void> {
     this.#add(this.#catalog.records.keys())
     for (const [name, { ordered }] of this.#catalog.records)
@@ -191,7 +212,10 @@ export class Arrivals {
     if (!this.#isRunning) void this.#run()
   }
 
-  /** Renews the mark of each due class while the import lasts. Afterwards it clears the mark, which lets the sweep begin. */
+  /**
+   * Renews the mark of each due class while the import lasts. Afterwards it clears the mark, which
+   * lets the sweep begin.
+   */
   async #run(): Promise<void> {
     const { sleep, steady, stopping } = this.#parts
     this.#isRunning = true

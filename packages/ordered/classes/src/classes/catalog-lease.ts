@@ -1,9 +1,11 @@
-// The driver of the lease on a node's copy of the catalog: it runs ordered/class-model/src/lease.ts with real clocks and timers.
-// Calls and deploys get promises that resolve when the lease lets them continue.
+// The driver of the lease on a node's copy of the catalog: it runs ordered/class-model/src/lease.ts
+// with real clocks and timers. Calls and deploys get promises that resolve when the lease lets them
+// continue.
 //
-// The catalog lists the deployed classes. A node may use its copy for a few seconds after it began to check it: that is the lease. A call waits if the
-// lease has run out, or if a peer has announced a later revision. A deploy waits until its revision has spread: all nodes have announced it, or all
-// earlier leases have run out.
+// The catalog lists the deployed classes. A node may use its copy for a few seconds after it began
+// to check it: that is the lease. A call waits if the lease has run out, or if a peer has announced
+// a later revision. A deploy waits until its revision has spread: all nodes have announced it, or
+// all earlier leases have run out.
 
 import {
   type FailedCheck,
@@ -31,7 +33,10 @@ export class CatalogLease {
   readonly #parts: LeaseParts
   readonly #copy: Copy
   readonly #lease: Lease
-  /** What waits: the calls of ordered classes (true) and of always-writable ones (false), and each deploy. */
+  /**
+   * What waits: the calls of ordered classes (true) and of always-writable ones (false), and each
+   * deploy.
+   */
   readonly #waiting = new Map<boolean | Spreading, PromiseWithResolvers<void>>()
 
   constructor(parts: LeaseParts, copy: Copy) {
@@ -44,7 +49,10 @@ export class CatalogLease {
     })
   }
 
-  /** What a call has to wait for before it uses the copy, if anything. @throws HalleyError, in the promise */
+  /**
+   * What a call has to wait for before it uses the copy, if anything.
+   * @throws HalleyError, in the promise
+   */
   wait(isOrdered: boolean): Promise<void> | undefined {
     return this.#lease.called(isOrdered, this.#now()) ? this.#promiseOf(isOrdered) : undefined
   }
@@ -59,7 +67,10 @@ export class CatalogLease {
     this.#lease.heard(revision, from, this.#now())
   }
 
-  /** Resolves when no node uses an earlier revision than this one has. @throws HalleyError STOPPING */
+  /**
+   * Resolves when no node uses an earlier revision than this one has.
+   * @throws HalleyError STOPPING
+   */
   async spread(): Promise<void> {
     const deploy = this.#lease.deployed()
     if (deploy === undefined) return
@@ -109,7 +120,10 @@ export class CatalogLease {
     }
   }
 
-  /** Whether most nodes and groups are reachable. By then any deploy is known, because peers announce revisions before they answer about groups. */
+  /**
+   * Whether most nodes and groups are reachable. By then any deploy is known, because peers
+   * announce revisions before they answer about groups.
+   */
   async #reachesMost(): Promise<boolean> {
     return (
       this.#lease.reachesMostNodes() &&

@@ -1,11 +1,14 @@
-// The catalog lists the deployed classes and their versions (record.ts). It is stored as one ordered (linearizable) value, so all nodes see
-// deploys in the same order. Each node caches it on disk: a call then needs no extra read, and instances of always-writable classes keep
-// working without a majority.
+// The catalog lists the deployed classes and their versions (record.ts). It is stored as one
+// ordered (linearizable) value, so all nodes see deploys in the same order. Each node caches it on
+// disk: a call then needs no extra read, and instances of always-writable classes keep working
+// without a majority.
 //
-// A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
-// Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
+// A node that gets a new revision announces it to its peers, and to each peer that connects later.
+// They then read the catalog. Announcements can be lost or late, so a lease says how long calls may
+// use the copy (catalog-lease.ts).
 //
-// The nodes that store the catalog check who writes it (guard.ts). So a write that changes a class with an owner passes the owner's proof (`ownership`).
+// The nodes that store the catalog check who writes it (guard.ts). So a write that changes a class
+// with an owner passes the owner's proof (`ownership`).
 
 import { HalleyError, unlessFails, type WriteResult } from '@halley/local-client'
 import {
@@ -56,7 +59,10 @@ export class Catalog {
   /** The read in flight, and the one that follows it. */
   #reading: Promise<unknown> = Promise.resolve()
   #nextRead: Promise<Snapshot> | undefined
-  /** For `refresh`: its loop runs; it has to read once more; its last read has failed, and a warning was logged. */
+  /**
+   * For `refresh`: its loop runs; it has to read once more; its last read has failed, and a warning
+   * was logged.
+   */
   #isRefreshing = false
   #isRefreshWanted = false
   #hasFailed = false
@@ -81,7 +87,10 @@ export class Catalog {
     return this.#revision
   }
 
-  /** The record for a call, as of the last deploy that was answered. Returns synchronously while the lease holds. */
+  /**
+   * The record for a call, as of the last deploy that was answered. Returns synchronously while the
+   * lease holds.
+   */
   find(name: string): ClassRecord | undefined | Promise<ClassRecord | undefined> {
     const record = this.#records.get(name)
     if (!takesCalls(record)) return this.#findAfter(this.read(), name)
@@ -94,7 +103,10 @@ export class Catalog {
     return this.#records.get(name)
   }
 
-  /** The version that an instance under this key should have, and its creator, by this node's copy. Undefined if no class has the key. */
+  /**
+   * The version that an instance under this key should have, and its creator, by this node's copy.
+   * Undefined if no class has the key.
+   */
   classOf(key: Key): ClassTarget | undefined {
     if (this.#records.size === 0) return undefined
     const record = this.#records.get(this.nameOf(key))
@@ -116,7 +128,11 @@ export class Catalog {
     return record === undefined || latestOf(record).version < version
   }
 
-  /** Whether an instance under this key may get the version. On an open network, a request can name any. @throws HalleyError, in the promise */
+  /**
+   * Whether an instance under this key may get the version. On an open network, a request can name
+   * any.
+   * @throws HalleyError, in the promise
+   */
   permits(key: Key, { version, hash }: ClassVersion): true | Promise<boolean> {
     const recordNow = () => unlessRemoved(this.#records.get(this.nameOf(key)))
     const isPermitted = (record: ClassRecord | undefined): boolean =>
@@ -176,7 +192,10 @@ export class Catalog {
     else await this.read()
   }
 
-  /** The catalog as it is now. Reads are made one at a time, so that an earlier one cannot overwrite a later one. */
+  /**
+   * The catalog as it is now. Reads are made one at a time, so that an earlier one cannot overwrite
+   * a later one.
+   */
   read(): Promise<Snapshot> {
     if (this.#nextRead !== undefined) return this.#nextRead
     const start = (): Promise<Snapshot> => {
@@ -188,12 +207,18 @@ export class Catalog {
     return this.#nextRead
   }
 
-  /** The current records. Unlike `read`, it does not create the Raft groups in a cluster that has none. */
+  /**
+   * The current records. Unlike `read`, it does not create the Raft groups in a cluster that has
+   * none.
+   */
   async readIfAny(): Promise<Records> {
     return (await this.#parts.hasGroups()) ? (await this.read()).records : new Map()
   }
 
-  /** Changes the record of one class. `change` is called again if another node has changed the catalog meanwhile. */
+  /**
+   * Changes the record of one class. `change` is called again if another node has changed the
+   * catalog meanwhile.
+   */
   async update<T extends ClassRecord | undefined>(
     name: string,
     change: (record: ClassRecord | undefined) => T | Promise<T>,
@@ -214,12 +239,18 @@ export class Catalog {
     return this.update(name, (now) => (now && isSameRollout(record, now) ? change(now) : now))
   }
 
-  /** Resolves when no node's calls use an earlier revision than this node's. @throws HalleyError STOPPING */
+  /**
+   * Resolves when no node's calls use an earlier revision than this node's.
+   * @throws HalleyError STOPPING
+   */
   spread(): Promise<void> {
     return this.#lease.spread()
   }
 
-  /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
+  /**
+   * Adds the classes of an exported catalog. Replacing it would drop later classes, and count
+   * versions twice.
+   */
   async import(value: Value, change?: Change, ownership: Ownership = {}): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()

@@ -1,7 +1,9 @@
-// Computes what a deploy tells its author: the methods that clients can now call, and warnings about the step from one version to the next.
+// Computes what a deploy tells its author: the methods that clients can now call, and warnings
+// about the step from one version to the next.
 //
-// The node compares the versions, because only it has the former code. It runs their constructors as trials, whose effects are dropped
-// (dht/objects/src/events/class-upgrade.ts). A constructor that fails there, for example without a signed-in caller, shows nothing.
+// The node compares the versions, because only it has the former code. It runs their constructors
+// as trials, whose effects are dropped (dht/objects/src/events/class-upgrade.ts). A constructor
+// that fails there, for example without a signed-in caller, shows nothing.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import {
   decodeValue,
@@ -39,7 +41,10 @@ export interface Version extends Description {
 /** A version whose constructor has run. */
 interface Tried {
   readonly outcome: Succeeded
-  /** The `valued` fields get an initial value, the `empty` ones are declared without one, and the `optional` ones may be absent. */
+  /**
+   * The `valued` fields get an initial value, the `empty` ones are declared without one, and the
+   * `optional` ones may be absent.
+   */
   readonly fields: ClassFields
   upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
 }
@@ -79,7 +84,10 @@ export async function changesOf(
   return { newMethods, warnings }
 }
 
-/** Warns of new methods in a canary: a client, or an upgraded instance, may call them on one that lacks them. Only reads use an upgraded copy. */
+/**
+ * Warns of new methods in a canary: a client, or an upgraded instance, may call them on one that
+ * lacks them. Only reads use an upgraded copy.
+ */
 export function shareWarnings(
   newMethods: readonly string[] = [],
   { percent, methods, isWorkflow }: Pick<ClassView, 'percent' | 'methods' | 'isWorkflow'>
@@ -91,7 +99,9 @@ export function shareWarnings(
   ]
 }
 
-/** Runs the constructor of a version. Undefined if its code is gone, or does not tell its fields. */
+/**
+ * Runs the constructor of a version. Undefined if its code is gone, or does not tell its fields.
+ */
 export async function tried(
   { self, wall, evaluate, isPrivate }: ClassParts,
   name: string,
@@ -130,7 +140,10 @@ function addedEffects(before: Succeeded, after: Succeeded): string[] {
   ]
 }
 
-/** The handlers that the author has written. Migrations bring an onTimer for their own timer, which an upgrade clears when they are gone. */
+/**
+ * The handlers that the author has written. Migrations bring an onTimer for their own timer, which
+ * an upgrade clears when they are gone.
+ */
 function ownHandlers({ handlers }: Succeeded, { code = '' }: Version): readonly string[] {
   return hasMigrations(code) && !/\bonTimer\(/.test(code)
     ? without(handlers, ['onTimer'])
@@ -194,7 +207,10 @@ function causeOfLoss(
     : `the field ${field} is now an accessor`
 }
 
-/** The fields that a new instance of `from` needs, and loses in the upgrade to `to`. The upgrade is run only if the declarations leave some at risk. */
+/**
+ * The fields that a new instance of `from` needs, and loses in the upgrade to `to`. The upgrade is
+ * run only if the declarations leave some at risk.
+ */
 async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise<string[]> {
   const moved = plan.renamed
     .filter(([, name]) => plan.fields.includes(name))

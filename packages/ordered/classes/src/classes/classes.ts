@@ -1,12 +1,14 @@
-// Classes at one node (docs/build/classes.md). A class is code that is deployed once and shared by many objects, its instances. This file has the
-// operator's commands, such as deploy and rollback, and connects the parts: the catalog of classes and versions, their source code, calls,
-// and the sweep that upgrades idle instances.
+// Classes at one node (docs/build/classes.md). A class is code that is deployed once and shared by
+// many objects, its instances. This file has the operator's commands, such as deploy and rollback,
+// and connects the parts: the catalog of classes and versions, their source code, calls, and the
+// sweep that upgrades idle instances.
 //
 //   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
 //   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
 //
 //   guard        on an open network, checks other nodes' requests against the creators of classes
-//   arrivals     checks imports, and restarts the sweep after an import or a recovery. Seeds are the hand-written instances in an import
+//   arrivals     checks imports, and restarts the sweep after an import or a recovery. Seeds are
+//                the hand-written instances in an import
 //   stragglers   upgrades this node's own copies that a sweep could not see
 //   shapes       checks that a query's code can read the index entries of all versions
 
@@ -179,13 +181,19 @@ export class NodeClasses {
     }
   }
 
-  /** The version that the instance with this key should have when it gets a message, or why there is none. For a query, its answer. */
+  /**
+   * The version that the instance with this key should have when it gets a message, or why there is
+   * none. For a query, its answer.
+   */
   receiverOf(key: string, query?: QueryLetter): Promise<ClassResult> {
     if (query !== undefined) return answerStep(this.#queries, this.catalog.nameOf(key), query)
     return receiverOf(this.catalog, key)
   }
 
-  /** Rolls a class back to an earlier canary and the stable code beside it. It is one write, so no instance passes through the other code. */
+  /**
+   * Rolls a class back to an earlier canary and the stable code beside it. It is one write, so no
+   * instance passes through the other code.
+   */
   async restoreCanary(
     name: string,
     stable: VersionView,
@@ -249,7 +257,10 @@ export class NodeClasses {
     }
   }
 
-  /** Deploys in four steps: check the code, collect warnings and try the indexes, store source and catalog, and wait until all nodes have it. */
+  /**
+   * Deploys in four steps: check the code, collect warnings and try the indexes, store source and
+   * catalog, and wait until all nodes have it.
+   */
   async #deploy(name: string, options: ClassOptions, rollback?: Rollback): Promise<ClassView> {
     const { dryRun } = options
     const { code, description, before, after, change } = await this.#plan(name, options, rollback)
@@ -267,7 +278,8 @@ export class NodeClasses {
       ...shareWarnings(changes.newMethods, record),
       ...openWarnings(this.#parts, next, former === undefined)
     ]
-    // A first version need not spread, because a node that does not know a class reads the catalog at each call.
+    // A first version need not spread, because a node that does not know a class reads the catalog
+    // at each call.
     if (!dryRun && latestOf(record).version > 1) await this.catalog.spread()
     if (!dryRun) warnings.push(...(await this.indexes.untilReplaced(name)))
     return { ...viewOf(name, record), ...changes, warnings }
@@ -285,7 +297,9 @@ export class NodeClasses {
     return { ...tried, ...partialMark(this.#parts, tried.silent) }
   }
 
-  /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
+  /**
+   * Checks a deploy before anything is stored, so that one that is refused leaves no source behind.
+   */
   async #plan(name: string, options: ClassOptions, rollback?: Rollback) {
     const { percent = 100, dryRun } = options
     checked(() => parseClassName(name))
@@ -319,7 +333,10 @@ export class NodeClasses {
     return { code, description, before, after: await change(before), change }
   }
 
-  /** The latest version with its code, if that is available. Missing code must not block the deploy that replaces it. */
+  /**
+   * The latest version with its code, if that is available. Missing code must not block the deploy
+   * that replaces it.
+   */
   async #latestVersion(record: ClassRecord): Promise<Version> {
     try {
       return { ...record, code: await this.sources.get(latestOf(record).hash) }
@@ -329,7 +346,10 @@ export class NodeClasses {
     }
   }
 
-  /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
+  /**
+   * Loads the code, and asks for its kind and its methods. A compiled class answers a get whose
+   * payload is an empty array with these.
+   */
   async #describe(name: string, source: string): Promise<Described> {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError(
@@ -455,7 +475,8 @@ export class NodeClasses {
   ): Promise<void> {
     await this.#findRecord(name, true)
     const removing = (record: ClassRecord | undefined): ClassRecord => {
-      // With `force`, only the nodes that store the catalog decide. They know whom the operator has named (guard.ts).
+      // With `force`, only the nodes that store the catalog decide. They know whom the operator has
+      // named (guard.ts).
       if (force !== true)
         checkCreator(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
       if (record?.state === 'removing') return record
@@ -579,7 +600,10 @@ function failingAmong(timers: readonly Timer[], id: string): FailingTimer[] {
 /** A page of instances ends when it has this many. */
 const PAGE = 1_000
 
-/** Code that differs only in the bundler's warnings stays as it is stored. A new version would upgrade every instance, and end a pause. */
+/**
+ * Code that differs only in the bundler's warnings stays as it is stored. A new version would
+ * upgrade every instance, and end a pause.
+ */
 function codeToStore(code: string, former: string | undefined): string {
   return former !== undefined && withoutWarnings(former) === withoutWarnings(code) ? former : code
 }

@@ -1,10 +1,14 @@
-// An index that the querying node computes itself, while the stored entries are not those that the query's code expects, as during a deploy that renames an
-// indexed field (index-copies.ts). A listing is one scan of all instances, in which the node upgrades copies of the outdated ones and takes their entries.
-// An entry is a pair of its position, by which it sorts, and its value. A `Misfit` says why the query's code cannot read the entries of one version.
+// An index that the querying node computes itself, while the stored entries are not those that the
+// query's code expects, as during a deploy that renames an indexed field (index-copies.ts). A
+// listing is one scan of all instances, in which the node upgrades copies of the outdated ones and
+// takes their entries. An entry is a pair of its position, by which it sorts, and its value. A
+// `Misfit` says why the query's code cannot read the entries of one version.
 //
-// A query must see every change that was acknowledged before it began, so it waits for the next listing, which concurrent queries share.
-// If a large class takes too long for that, queries stop waiting. They get what the node has listed so far, marked as provisional, and the
-// node keeps listing in the background. It remembers each instance's entries, so only the first listing has to upgrade them all.
+// A query must see every change that was acknowledged before it began, so it waits for the next
+// listing, which concurrent queries share. If a large class takes too long for that, queries stop
+// waiting. They get what the node has listed so far, marked as provisional, and the node keeps
+// listing in the background. It remembers each instance's entries, so only the first listing has to
+// upgrade them all.
 import { isInSpan } from '@halley/class-model'
 import type { Attachment } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/order'
@@ -28,12 +32,17 @@ const ROW_BYTES = 400
 export interface Row {
   readonly id: string
   readonly version: number
-  /** The row is valid until the instance has another revision. Undefined if it must not be reused. */
+  /**
+   * The row is valid until the instance has another revision. Undefined if it must not be reused.
+   */
   readonly revision: number | undefined
   readonly entries: readonly Attachment[]
   readonly bytes: number
   readonly missing?: Correction['missing']
-  /** Why it is left out, and whether that is because its upgrade fails or cannot be tried, or because it is ahead of the query's code. */
+  /**
+   * Why it is left out, and whether that is because its upgrade fails or cannot be tried, or
+   * because it is ahead of the query's code.
+   */
   readonly leftOut?: {
     readonly reason: string
     readonly fails?: true
@@ -42,11 +51,17 @@ export interface Row {
   }
 }
 
-/** How a query's result has to differ from the stored index. It inherits `missing`: the values that an upgrade will give to fields of `with`. */
+/**
+ * How a query's result has to differ from the stored index. It inherits `missing`: the values that
+ * an upgrade will give to fields of `with`.
+ */
 export interface Correction extends Exclude<Verdict, Misfit> {
   /** Why each instance is left out, by its id. */
   readonly leftOut: ReadonlyMap<string, string>
-  /** Whether `entries` is the whole index. Otherwise it has the stored entries of the instances that are left out. */
+  /**
+   * Whether `entries` is the whole index. Otherwise it has the stored entries of the instances that
+   * are left out.
+   */
   readonly isWhole: boolean
   readonly entries: readonly Attachment[]
   /** The entries may be incomplete, or older than the query. */
@@ -55,7 +70,10 @@ export interface Correction extends Exclude<Verdict, Misfit> {
   readonly omitsOutdated: boolean
 }
 
-/** Why a query cannot be answered. `failed`: for how many instances the upgrade fails, if these are the majority. */
+/**
+ * Why a query cannot be answered. `failed`: for how many instances the upgrade fails, if these are
+ * the majority.
+ */
 export type Obstacle = Misfit & { readonly failed?: number }
 
 export interface Computed extends Correction {
@@ -69,7 +87,9 @@ export interface Computed extends Correction {
   readonly isRefused?: boolean
 }
 
-/** Computes the rows of the instances among these objects, unless they are `known` and still valid. */
+/**
+ * Computes the rows of the instances among these objects, unless they are `known` and still valid.
+ */
 export type RowsOf = (
   objects: ScannedPage['objects'],
   known: (id: string) => Row | undefined
@@ -82,7 +102,9 @@ export class ComputedIndex {
   /** By the instance's id, with the number of the last listing that has found it. */
   readonly #rows = new Map<string, { readonly row: Row; readonly listing: number }>()
   #listings = 0
-  /** The rows of earlier listings than this one are too old to answer with, and only save upgrades. */
+  /**
+   * The rows of earlier listings than this one are too old to answer with, and only save upgrades.
+   */
   #oldest = 0
   /** What the queries wait for that came after the current listing had begun. */
   #next: PromiseWithResolvers<Computed> | undefined
@@ -212,8 +234,9 @@ export function computedFrom(rows: readonly Row[]): Computed {
 }
 
 /**
- * What the groups would have answered if they had stored the corrected index. Pages still have to skip what is left out.
- * A provisional page keeps the stored entries too, because these nominate instances that the listing has yet to reach.
+ * What the groups would have answered if they had stored the corrected index. Pages still have to
+ * skip what is left out. A provisional page keeps the stored entries too, because these nominate
+ * instances that the listing has yet to reach.
  */
 export function corrected(
   { entries, isWhole, leftOut, isProvisional }: Correction,

@@ -1,14 +1,18 @@
-// Guards classes on an open network against modified nodes, which skip the checks of owners.ts. The nodes that store a key run this for the
-// requests of all nodes that the operator has not named:
+// Guards classes on an open network against modified nodes, which skip the checks of owners.ts. The
+// nodes that store a key run this for the requests of all nodes that the operator has not named:
 //
-//   the catalog   Any node may note the progress of background work. Only a class's creator may change which code runs.
+//   the catalog   Any node may note the progress of background work. Only a class's creator may
+//                 change which code runs.
 //   the releases  Only their creator may write them.
 //
 // The other keys are guarded only against strangers, the nodes that do not store them:
 //
-//   an instance   It gets only code that the catalog lists (sources.ts), and skips its onDelete only when its class is removed. It is imported only
-//                 by a node that the creator has named in the catalog (arrivals.ts). dht/objects/src/creator.ts decides about deploys and deletes.
-//   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when no class needs it.
+//   an instance   It gets only code that the catalog lists (sources.ts), and skips its onDelete
+//                 only when its class is removed. It is imported only by a node that the creator
+//                 has named in the catalog (arrivals.ts). dht/objects/src/creator.ts decides about
+//                 deploys and deletes.
+//   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when
+//                 no class needs it.
 //   a page's piece
 import {
   bareKey,
@@ -33,10 +37,16 @@ import { checkCreator, creatorOfReleases, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, latestOf, takesCalls, unlessRemoved } from './record.ts'
 
-/** A request may name a version that this node has yet to hear of, up to this far ahead. A much higher one would shut out later deploys. */
+/**
+ * A request may name a version that this node has yet to hear of, up to this far ahead. A much
+ * higher one would shut out later deploys.
+ */
 const VERSIONS_AHEAD = 1_000
 
-/** The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces of a page's files. */
+/**
+ * The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces
+ * of a page's files.
+ */
 export const UNDER_HASH = new RegExp(`^${RESERVED_PREFIX}(?:source|page)/([0-9a-f]{64})$`)
 
 /** @throws HalleyError NOT_OWNER unless the request is the creator's */
@@ -78,7 +88,8 @@ function instanceFailure(
   caller: string
 ): Failure | undefined {
   const record = catalog.records.get(catalog.nameOf(request.key))
-  // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so this node must know of the removal.
+  // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so
+  // this node must know of the removal.
   const terms = 'instance' in request ? request.instance : undefined
   if (terms?.mode === 'remove') {
     const isRemoved =
@@ -86,10 +97,12 @@ function instanceFailure(
     return isRemoved ? undefined : NOT_LISTED
   }
   if (!takesCalls(record)) return undefined
-  // Ordered and always-writable objects have separate key spaces, and a class uses only one. A put with `restored` is an import.
+  // Ordered and always-writable objects have separate key spaces, and a class uses only one. A put
+  // with `restored` is an import.
   const isOfKind = record.ordered === isOrdered(request.key)
   if (request.op === 'put' && request.restored !== undefined) {
-    // An instance in the other key space takes no calls, but its sends would have the name of the class.
+    // An instance in the other key space takes no calls, but its sends would have the name of the
+    // class.
     const isOfClass = isOfKind || request.restored.siblings.some(hasStub)
     const isImporter = caller === record.creator || (record.importers?.[caller] ?? 0) > wall()
     return isOfClass && !isImporter ? NO_IMPORTER : undefined
@@ -130,7 +143,10 @@ function checkCatalog(check: Check, before: Value, after: Value, isStranger: boo
   }
 }
 
-/** Refuses a write that would replace or delete an intact value under its hash. @param after undefined for a deletion */
+/**
+ * Refuses a write that would replace or delete an intact value under its hash.
+ * @param after undefined for a deletion
+ */
 function contentFailure(
   catalog: Catalog,
   key: string,
@@ -151,7 +167,10 @@ function contentFailure(
     : IN_USE
 }
 
-/** Whether the background work of any node could have made the change. It may drop old versions, and give the latest a higher number. */
+/**
+ * Whether the background work of any node could have made the change. It may drop old versions, and
+ * give the latest a higher number.
+ */
 function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean {
   if (after === undefined) return false
   if (before.state === 'removing' && after.state === 'removed') return true
@@ -170,9 +189,13 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   )
 }
 
-/** The parts of a record that only the creator may change, for a comparison: its settings, whether it is being removed, and its stable code. */
+/**
+ * The parts of a record that only the creator may change, for a comparison: its settings, whether
+ * it is being removed, and its stable code.
+ */
 function decisionsOf(record: ClassRecord): object {
-  // Any node may change the fields that are taken out here, within the checks of `isRoutine`. All others, also ones that are added later, are the creator's.
+  // Any node may change the fields that are taken out here, within the checks of `isRoutine`. All
+  // others, also ones that are added later, are the creator's.
   const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } =
     record
   const { cursorSecret, versions, stable, ...decided } = rest

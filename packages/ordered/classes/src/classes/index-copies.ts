@@ -1,17 +1,22 @@
-// Answers queries while the stored entries of some instances are not those that the query's code expects (shapes.ts), as during a deploy
-// that renames an indexed field. The querying node upgrades copies of the outdated instances, and takes their entries. Nothing is stored.
+// Answers queries while the stored entries of some instances are not those that the query's code
+// expects (shapes.ts), as during a deploy that renames an indexed field. The querying node upgrades
+// copies of the outdated instances, and takes their entries. Nothing is stored.
 //
-// It does that for the whole class (computed-index.ts), or for the instances that a page returns (index-pages.ts). After the sweep of a
-// large class, it fetches only the instances that the sweep failed to upgrade.
+// It does that for the whole class (computed-index.ts), or for the instances that a page returns
+// (index-pages.ts). After the sweep of a large class, it fetches only the instances that the sweep
+// failed to upgrade.
 //
-// An instance whose upgrade fails is left out, unless its bundle vouches for the stored entry (upgrade-notes.ts). The result is provisional
-// if most are left out, or if the upgrade is a rollback. If both hold, the newer query functions answer instead
-// (queries/queries.ts), because these instances still run the newer code.
+// An instance whose upgrade fails is left out, unless its bundle vouches for the stored entry
+// (upgrade-notes.ts). The result is provisional if most are left out, or if the upgrade is a
+// rollback. If both hold, the newer query functions answer instead (queries/queries.ts), because
+// these instances still run the newer code.
 //
 //   reader       the version of the class whose query function reads the index
-//   verdict      whether the reader may use the stored entries of another version: a `misfit`, or yes with the fields that they lack (`missing`).
-//                A yes `isPresumed` if it rests only on the sample of upgrades that the deploy has tried
-//   correction   how the result has to differ from the stored index: the whole index as computed here, or the entries to leave out
+//   verdict      whether the reader may use the stored entries of another version: a `misfit`, or
+//                yes with the fields that they lack (`missing`). A yes `isPresumed` if it rests
+//                only on the sample of upgrades that the deploy has tried
+//   correction   how the result has to differ from the stored index: the whole index as computed
+//                here, or the entries to leave out
 //   obstacle     a misfit that keeps the reader from answering
 import { type IndexDefinition, Indexer } from '@halley/class-model'
 import { errorOf, HalleyError, unlessFails } from '@halley/local-client'
@@ -89,7 +94,10 @@ interface Memory {
   isLarge?: boolean
   /** The keys of the instances that the sweep of this rollout has failed to upgrade. */
   failed?: { readonly rollout: string; readonly keys: Promise<string[] | undefined> } | undefined
-  /** The upgraded copies, by id. `name` has the hash of the new code and the instance's revision, and a copy is used only while both stay the same. */
+  /**
+   * The upgraded copies, by id. `name` has the hash of the new code and the instance's revision,
+   * and a copy is used only while both stay the same.
+   */
   readonly copies: Map<string, { readonly name: string; readonly copy: Promise<Copy> }>
   /** The size of the states that were copied since `copies` was empty. */
   copiedBytes: number
@@ -105,7 +113,10 @@ export class IndexCopies {
     this.#shapes = shapes
   }
 
-  /** Frees what was computed for a version that is replaced, or for a class that has no outdated instances. */
+  /**
+   * Frees what was computed for a version that is replaced, or for a class that has no outdated
+   * instances.
+   */
   review(records: ReadonlyMap<string, ClassRecord>): void {
     for (const [name, memory] of this.#classes) {
       const record = records.get(name)
@@ -124,7 +135,11 @@ export class IndexCopies {
     indexes?.delete(nameOf(reading))
   }
 
-  /** Computes the correction for a query, or why there is none. @param present the instances' versions, if the groups know them. @throws HalleyError */
+  /**
+   * Computes the correction for a query, or why there is none.
+   * @param present the instances' versions, if the groups know them.
+   * @throws HalleyError
+   */
   async correct(
     reading: Reading,
     present?: readonly ClassVersion[]
@@ -141,10 +156,12 @@ export class IndexCopies {
     const computed = await this.#computed(reading)
     if (computed.isRefused) return { misfit: NO_COPIES, version: reader.version }
     memory.isLarge ||= computed.instances >= LARGE_CLASS.instances
-    // Two obstacles: `later` if some instances have a later version that the reader cannot read, and `failing` if the upgrade fails for most.
+    // Two obstacles: `later` if some instances have a later version that the reader cannot read,
+    // and `failing` if the upgrade fails for most.
     const { later, failing, isProvisional } = computed
     const provisional = { ...computed, isProvisional: true }
-    // The reader answers without the later instances only if the latest code cannot answer either: it has the index, but the upgrade to it fails for most.
+    // The reader answers without the later instances only if the latest code cannot answer either:
+    // it has the index, but the upgrade to it fails for most.
     if (later !== undefined) {
       const latest = latestOf(record)
       if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return later
@@ -152,13 +169,15 @@ export class IndexCopies {
         ? later
         : provisional
     }
-    // A provisional index may be incomplete. The class may only now be known to be large, so the cheaper correction gets another chance.
+    // A provisional index may be incomplete. The class may only now be known to be large, so the
+    // cheaper correction gets another chance.
     if (failing === undefined)
       return (
         (isProvisional && (await cheaply())) ||
         (isRollbackFrom(computed.failedVersion, reading) ? provisional : computed)
       )
-    // The upgrade fails for most. After a rollback, the obstacle lets the newer code answer (see the header).
+    // The upgrade fails for most. After a rollback, the obstacle lets the newer code answer (see
+    // the header).
     return isRollbackFrom(failing.version, reading) ? failing : provisional
   }
 
@@ -203,7 +222,10 @@ export class IndexCopies {
     return instancesIn(className, found.flat())
   }
 
-  /** A cheaper correction, which only leaves out the instances that the sweep failed to upgrade. Undefined if the reader cannot read others too. */
+  /**
+   * A cheaper correction, which only leaves out the instances that the sweep failed to upgrade.
+   * Undefined if the reader cannot read others too.
+   */
   async #withoutFailures(
     { className, record, index, reader }: Reading,
     present: readonly ClassVersion[] | undefined,
@@ -237,7 +259,10 @@ export class IndexCopies {
     }
   }
 
-  /** The catalog names only the first failures. If there may be more, the class is listed once, without its states. Undefined if they are too many. */
+  /**
+   * The catalog names only the first failures. If there may be more, the class is listed once,
+   * without its states. Undefined if they are too many.
+   */
   async #failedKeys(
     className: string,
     record: ClassRecord,

@@ -1,20 +1,25 @@
-// The cursors of an index's pages. A cursor is the position of the last entry that a page has covered: the fields of its key and then its instance's id,
-// as Latin-1 text that sorts like them. A span is an interval of positions.
+// The cursors of an index's pages. A cursor is the position of the last entry that a page has
+// covered: the fields of its key and then its instance's id, as Latin-1 text that sorts like them.
+// A span is an interval of positions.
 //
-//   8 hex digits, position      a hash of the class and the key, so it serves any query in that order, also in reverse
-//   s, tag, encrypted position  of a query with a filter. The tag covers the position and the hash of the query
+//   8 hex digits, position      a hash of the class and the key, so it serves any query in that
+//                               order, also in reverse
+//   s, tag, encrypted position  of a query with a filter. The tag covers the position and the hash
+//                               of the query
 //
 // The hash of a query covers its index, its direction, and the values and prefixes in its `where`.
-// Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }` moves from page to page. That is safe,
-// since a cursor only ever narrows what the query selects.
+// Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }`
+// moves from page to page. That is safe, since a cursor only ever narrows what the query selects.
 //
-// The cursor of a filtered query is sealed: encrypted and authenticated. It is encrypted because the page may end at an entry that the filter hides.
-// It has a tag because a client that could forge cursors could find hidden entries by bisection, from where pages reach the limit of a scan.
+// The cursor of a filtered query is sealed: encrypted and authenticated. It is encrypted because
+// the page may end at an entry that the filter hides. It has a tag because a client that could
+// forge cursors could find hidden entries by bisection, from where pages reach the limit of a scan.
 // A page without a filter is sealed too if it ends at an entry that an upgrade may hide.
 // Sealing is deterministic (the tag is the IV, as in SIV), because a watch compares results.
 //
-// A live page is one page of a list that a client keeps watching (interfaces/client/src/react/pages.ts). It names both its borders, as `after.until`. A
-// border is empty at that end of the query.
+// A live page is one page of a list that a client keeps watching
+// (interfaces/client/src/react/pages.ts). It names both its borders, as `after.until`. A border is
+// empty at that end of the query.
 import { createCipheriv, createHmac, timingSafeEqual } from 'node:crypto'
 import {
   declaredTypes,
@@ -43,7 +48,10 @@ export interface Borders {
 
 const TAG_BYTES = 16
 
-/** The cursors in a query's `after`. Only a live page has `until`. @throws HalleyError REQUEST_INVALID */
+/**
+ * The cursors in a query's `after`. Only a live page has `until`.
+ * @throws HalleyError REQUEST_INVALID
+ */
 export function cursorsIn({ after }: IndexQuery): {
   readonly after?: string
   readonly until?: string
@@ -75,10 +83,14 @@ export function bordersOf(paging: Paging, secret: string | undefined): Borders {
   return borders
 }
 
-/** Whether a live page's borders lie within its query, and in its direction. If not, the query has changed, and the list has to begin again. */
+/**
+ * Whether a live page's borders lie within its query, and in its direction. If not, the query has
+ * changed, and the list has to begin again.
+ */
 function fitsQuery({ after, until }: Borders, { definition, query }: Paging): boolean {
   const { where = {}, reverse } = query
-  // The part of `where` that cannot move between pages: its values and prefixes, up to the first list.
+  // The part of `where` that cannot move between pages: its values and prefixes, up to the first
+  // list.
   const fixed = []
   for (const field of definition.key) {
     const wanted = where[field]
@@ -103,7 +115,11 @@ function plainPosition(cursor: string, paging: Paging): string {
     : ''
 }
 
-/** Seals a position. @param isHidden whether the filter may have hidden the entry. The cursor is then padded, so that its length reveals nothing */
+/**
+ * Seals a position.
+ * @param isHidden whether the filter may have hidden the entry. The cursor is then padded, so that
+ *   its length reveals nothing
+ */
 export function sealedCursor(
   position: string,
   paging: Paging,

@@ -1,15 +1,21 @@
-// Makes the pages and counts of an index query from the answers of the Raft groups (indexes.ts asks them). The groups select by position.
-// Filters run here, at the client's node, so they cost the leaders no decoding, and see the fields that instances have yet to get from an upgrade.
+// Makes the pages and counts of an index query from the answers of the Raft groups (indexes.ts asks
+// them). The groups select by position. Filters run here, at the client's node, so they cost the
+// leaders no decoding, and see the fields that instances have yet to get from an upgrade.
 //
-// A page reads until it is full, the entries end, or it has scanned as many as one query may. Without a filter, that takes one read.
+// A page reads until it is full, the entries end, or it has scanned as many as one query may.
+// Without a filter, that takes one read.
 //
-// If only a trial says that the stored entries fit (shapes.ts), or if the computed ones are provisional (computed-index.ts), they merely nominate
-// instances. The page takes the entries of their upgraded copies instead. So it may miss an instance, but shows none that an upgrade hides.
+// If only a trial says that the stored entries fit (shapes.ts), or if the computed ones are
+// provisional (computed-index.ts), they merely nominate instances. The page takes the entries of
+// their upgraded copies instead. So it may miss an instance, but shows none that an upgrade hides.
 //
-//   position    the key of an entry: the instance's index key, followed by its id. A span is a range of positions
+//   position    the key of an entry: the instance's index key, followed by its id. A span is a
+//               range of positions
 //   trial       a deploy's run of the upgrade on a sample of the instances
-//   correction  how the result has to differ from the stored index, such as the instances that are `leftOut`
-//   live page   a page whose cursor also names its end (`until`), so that a watch of it keeps its borders
+//   correction  how the result has to differ from the stored index, such as the instances that are
+//               `leftOut`
+//   live page   a page whose cursor also names its end (`until`), so that a watch of it keeps its
+//               borders
 
 import {
   compileFilter,
@@ -44,7 +50,10 @@ import type { Variant } from './index-variants.ts'
 export interface IndexSource {
   readonly className: string
   readonly index: string
-  /** Asks all groups. The first read chooses the definition, and the others keep to it. @param distrustsTrial computes the index unless the stored entries certainly fit */
+  /**
+   * Asks all groups. The first read chooses the definition, and the others keep to it.
+   * @param distrustsTrial computes the index unless the stored entries certainly fit
+   */
   read(questionFor: (variant: Variant) => IndexQuestion, distrustsTrial?: boolean): Promise<Found>
   /** The secret that encrypts the cursors of filtered queries (index-cursors.ts). */
   secret(): Promise<string>
@@ -57,7 +66,10 @@ export interface Found {
   readonly missing: Readonly<Record<string, Value>>
   /** Present if the stored index does not serve as it is. */
   readonly correction?: Correction
-  /** Present if the entries have to be checked. Returns those that these instances have once they are upgraded. */
+  /**
+   * Present if the entries have to be checked. Returns those that these instances have once they
+   * are upgraded.
+   */
   readonly entriesOf?: (ids: readonly string[]) => Promise<Correction>
 }
 
@@ -78,7 +90,8 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
     isSealed(after, query) || isSealed(until, query) ? await source.secret() : undefined
   const scan = await scanned(source, query, {
     room: { items: limit, bytes: PAGE_BYTES },
-    // A live page (index-cursors.ts) can ask for the maximum, because its borders keep the read short.
+    // A live page (index-cursors.ts) can ask for the maximum, because its borders keep the read
+    // short.
     firstRead: filter === undefined ? limit : isLive ? INDEX_LIMITS.page : Math.max(100, 4 * limit),
     bordersIn: (definition) => bordersOf({ className, index, definition, query }, secret)
   })
@@ -94,7 +107,8 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const last =
     end === 'room' ? (matches[kept(matches.length) - 1] as number) : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
-  // A plain cursor shows its position. So it is sealed (encrypted) if the entry there may be one that a filter or an upgrade hides.
+  // A plain cursor shows its position. So it is sealed (encrypted) if the entry there may be one
+  // that a filter or an upgrade hides.
   const next =
     filter !== undefined || (end === 'limit' && (scan.hasRefuted || correction))
       ? sealedCursor(position, paging, await source.secret(), end === 'limit')
@@ -117,7 +131,10 @@ function remarksOn(unindexed: number, correction?: Correction): Omit<IndexCount,
 
 type Counted = Pick<Scan, 'unindexed' | 'correction'> & { readonly count: number }
 
-/** Entries that have to be checked are counted one by one if they fit on a page, and otherwise in the computed index. */
+/**
+ * Entries that have to be checked are counted one by one if they fit on a page, and otherwise in
+ * the computed index.
+ */
 async function countSpans(
   source: IndexSource,
   range: IndexRange,
@@ -180,7 +197,10 @@ interface Scan {
   readonly correction: Correction | undefined
 }
 
-/** Reads entries in the query's order, and collects those that match, until something runs out (`Scan.end`). The first read also sets `spans` and `passes`. */
+/**
+ * Reads entries in the query's order, and collects those that match, until something runs out
+ * (`Scan.end`). The first read also sets `spans` and `passes`.
+ */
 async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Promise<Scan> {
   const { reverse = false, filter } = query
   const positions: string[] = []
@@ -201,7 +221,10 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   const { definition } = found
   const types = declaredTypes(definition)
 
-  /** The positions of the stored entries that have failed their check, and the instances that it has found the index cannot hold. */
+  /**
+   * The positions of the stored entries that have failed their check, and the instances that it has
+   * found the index cannot hold.
+   */
   const [refuted, unfit] = [new Set<string>(), new Set<string>()]
   let provisional: Correction | undefined
 
@@ -214,12 +237,14 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   }
 
   /**
-   * Checks the matches that the page still needs, and cuts the answer off after them. Each is `nominated`, and its instance is upgraded as a copy.
-   * The entries of the copies join the answer. A nominated position at which no copy has a matching entry is `refuted`.
+   * Checks the matches that the page still needs, and cuts the answer off after them. Each is
+   * `nominated`, and its instance is upgraded as a copy. The entries of the copies join the answer.
+   * A nominated position at which no copy has a matching entry is `refuted`.
    */
   const verified = async ({ answer, entriesOf }: Found): Promise<IndexAnswer> => {
     if (entriesOf === undefined) return answer
-    // The more entries have failed, the more are checked at once, so that a long run of them takes few reads.
+    // The more entries have failed, the more are checked at once, so that a long run of them takes
+    // few reads.
     const wanted = plan.room.items - matches.length + 1 + refuted.size
     const nominated = new Map<string, string>()
     const entries = new Map<string, Uint8Array>()
@@ -235,7 +260,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     const until = hasMore ? [...entries.keys()].at(-1) : undefined
     const covered = narrowed(spans, { after: undefined, until }, reverse)
     const copies = await entriesOf([...new Set(nominated.values())])
-    // An upgrade, or a call since the groups have answered, may have moved an entry within what this read covers.
+    // An upgrade, or a call since the groups have answered, may have moved an entry within what
+    // this read covers.
     for (const entry of copies.entries) {
       if (!isInAny(entry[0], covered)) continue
       entries.set(...entry)
@@ -272,7 +298,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
 
   for (;;) {
     const { entries, hasMore, unindexed, versions } = await verified(found)
-    // If the answer includes the groups' census (`versions`), `unindexed` already counts the instances with a value of the wrong type.
+    // If the answer includes the groups' census (`versions`), `unindexed` already counts the
+    // instances with a value of the wrong type.
     const ended = (end: Scan['end']): Scan => {
       const all = unindexed + unfit.size + (versions ? 0 : mistyped)
       const { correction = provisional } = found
@@ -289,7 +316,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     }
     if (!checked(() => entries.every(take))) return ended('room')
     if (!hasMore) return ended('entries')
-    // A filtered or checked page looks for one more match, because `next` must not betray that only hidden entries follow.
+    // A filtered or checked page looks for one more match, because `next` must not betray that only
+    // hidden entries follow.
     if (isFull() && filter === undefined && !found.entriesOf) return ended('room')
     const left = INDEX_LIMITS.scanned - positions.length
     if (left <= 0 || scannedBytes >= INDEX_LIMITS.scannedBytes)
@@ -344,7 +372,10 @@ function narrowed(spans: readonly Span[], { after, until }: Borders, reverse: bo
     .filter((span) => span.after < span.before)
 }
 
-/** A bound between a position and all lower ones. A position ends with an id, which never has the byte 255. */
+/**
+ * A bound between a position and all lower ones. A position ends with an id, which never has the
+ * byte 255.
+ */
 function justBelow(position: string): string {
   const last = position.charCodeAt(position.length - 1)
   return position.slice(0, -1) + (last === 0 ? '' : String.fromCharCode(last - 1, 255))

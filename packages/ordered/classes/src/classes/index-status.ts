@@ -1,8 +1,10 @@
-// The status of one index, for operators: how far it is built, whether queries can use it, which instances it cannot hold, and which
-// share a unique key.
-// A variant is one definition of the index, and is "replaced" once a deploy has changed that. Each Raft group builds its own part: `ready` of `all` groups have
-// done so, and `refused` lists those that do not show theirs to this node. While instances have other versions, queries either need a `Correction` of the
-// stored entries, which may leave instances out, or fail with a `misfit` (computed-index.ts).
+// The status of one index, for operators: how far it is built, whether queries can use it, which
+// instances it cannot hold, and which share a unique key.
+// A variant is one definition of the index, and is "replaced" once a deploy has changed that. Each
+// Raft group builds its own part: `ready` of `all` groups have done so, and `refused` lists those
+// that do not show theirs to this node. While instances have other versions, queries either need a
+// `Correction` of the stored entries, which may leave instances out, or fail with a `misfit`
+// (computed-index.ts).
 import {
   declaredTypes,
   INDEX_LIMITS,
@@ -44,7 +46,8 @@ export async function indexStatus(
     0,
     MAX_REPORTED_FAILURES
   )
-  // If this node has computed the whole index, the failures that the groups have stored (`entries`) do not apply.
+  // If this node has computed the whole index, the failures that the groups have stored (`entries`)
+  // do not apply.
   const unindexed = leftOut.size + (isWhole ? 0 : answer.unindexed)
   for (const [id, reason] of isWhole ? [] : entries)
     failures.push({ id: keyText(id), reason: Buffer.from(reason).toString() })
@@ -68,7 +71,10 @@ export async function indexStatus(
   }
 }
 
-/** Finds instances with a value of the wrong type, which the groups only count. Those with one in the key's first field sort to an end of the index. */
+/**
+ * Finds instances with a value of the wrong type, which the groups only count. Those with one in
+ * the key's first field sort to an end of the index.
+ */
 async function findMistyped(parts: ClassParts, { id, definition }: Index, wanted: number) {
   const types = declaredTypes(definition)
   const reasons = new Map<string, string>()
@@ -89,8 +95,9 @@ async function findMistyped(parts: ClassParts, { id, definition }: Index, wanted
 }
 
 /**
- * Adds the keys of a unique index that several instances have. No call can make such a duplicate, but older data, an upgrade or an import can.
- * An index is searched only if all groups have built it, and show it to this node.
+ * Adds the keys of a unique index that several instances have. No call can make such a duplicate,
+ * but older data, an upgrade or an import can. An index is searched only if all groups have built
+ * it, and show it to this node.
  */
 export async function withDuplicates(parts: ClassParts, name: string, status: IndexStatus) {
   const { definition, groups } = status
@@ -101,7 +108,8 @@ export async function withDuplicates(parts: ClassParts, name: string, status: In
   for await (const { key } of sharedKeys(parts, index, spanOfKey(''))) {
     if (named.length === MAX_REPORTED_FAILURES) unnamed++
     else {
-      // The key is read again to confirm it. The groups are read at different moments, so a key that moves between instances may show at both.
+      // The key is read again to confirm it. The groups are read at different moments, so a key
+      // that moves between instances may show at both.
       for await (const { instances, ids } of sharedKeys(parts, index, spanOfKey(key)))
         named.push({ instances, ids })
     }
@@ -109,7 +117,10 @@ export async function withDuplicates(parts: ClassParts, name: string, status: In
   return { ...status, duplicates: { keys: named.length + unnamed, named } }
 }
 
-/** The keys in the span that several instances have, each with the first of their ids. Equal keys are neighbours, so one pass finds them all. */
+/**
+ * The keys in the span that several instances have, each with the first of their ids. Equal keys
+ * are neighbours, so one pass finds them all.
+ */
 async function* sharedKeys(parts: ClassParts, { id, definition }: Index, span: Span) {
   let run = { key: '', instances: 0, ids: [] as string[] }
   for await (const entries of pagesOf(parts, id, span))

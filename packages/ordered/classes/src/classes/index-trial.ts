@@ -1,9 +1,11 @@
-// Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes.
-// The catalog keeps the result with the version. If the fields stay as they are, queries of a large class copy only the instances that they return.
+// Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which
+// indexed fields its onUpgrade changes. The catalog keeps the result with the version. If the
+// fields stay as they are, queries of a large class copy only the instances that they return.
 //
-// A shape (shapes.ts) is what is known about the states of one version. Its `origin` is the version that first had its code, so a rollback has an old one.
-// `reader` is the shape of the new version, whose queries meet instances of the `replaced` ones until all are upgraded. A misfit is the reason why
-// they cannot use the stored entries of an index, such as "adds the field rank".
+// A shape (shapes.ts) is what is known about the states of one version. Its `origin` is the version
+// that first had its code, so a rollback has an old one. `reader` is the shape of the new version,
+// whose queries meet instances of the `replaced` ones until all are upgraded. A misfit is the
+// reason why they cannot use the stored entries of an index, such as "adds the field rank".
 import { HalleyError } from '@halley/local-client'
 import {
   areSameBytes,
@@ -23,7 +25,10 @@ import type { ShapeChecks } from './shape-checks.ts'
 import { fitOf, has, indexedFields, LARGE_CLASS, type Shape } from './shapes.ts'
 import type { SourceParts } from './sources.ts'
 
-/** How long a trial may take: `large` once it has tried LARGE_CLASS instances, and otherwise `longest`. */
+/**
+ * How long a trial may take: `large` once it has tried LARGE_CLASS instances, and otherwise
+ * `longest`.
+ */
 const TRIAL_MS = { large: 3_000, longest: 10_000 }
 
 /** The most instances that a trial upgrades. */
@@ -32,12 +37,18 @@ const TRIED = 10_000
 export interface Deploy {
   readonly name: string
   readonly before: ClassRecord
-  /** The record as the deploy would leave it, and the code of its latest version, which need not be stored yet. */
+  /**
+   * The record as the deploy would leave it, and the code of its latest version, which need not be
+   * stored yet.
+   */
   readonly after: ClassRecord
   readonly code: string
 }
 
-/** Runs the trial, and returns its result with warnings. There is no trial if queries can read all instances as they are stored. */
+/**
+ * Runs the trial, and returns its result with warnings. There is no trial if queries can read all
+ * instances as they are stored.
+ */
 export async function tryIndexes(
   parts: SourceParts,
   shapes: ShapeChecks,
@@ -84,7 +95,10 @@ export async function tryIndexes(
   }
 }
 
-/** Upgrades copies until the class or the time ends, and notes which indexed fields change. A new field that gets its initial value counts as unchanged. */
+/**
+ * Upgrades copies until the class or the time ends, and notes which indexed fields change. A new
+ * field that gets its initial value counts as unchanged.
+ */
 async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, reader: Shape) {
   const { name, before, after, code } = deploy
   const upgrade = new Upgrade(parts, true, code, 0)

@@ -1,7 +1,8 @@
 // The definitions that the indexes of a class have at present, by its record in the catalog.
 //
-// A changed definition is a new index. The earlier one is kept, and serves, until all groups have built the new one. Any node that sees
-// this marks the latest version in the catalog as `isIndexed` (indexes.ts), and the groups then drop the earlier one.
+// A changed definition is a new index. The earlier one is kept, and serves, until all groups have
+// built the new one. Any node that sees this marks the latest version in the catalog as `isIndexed`
+// (indexes.ts), and the groups then drop the earlier one.
 import {
   type IndexDefinition,
   type IndexDefinitions,
@@ -48,7 +49,8 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
     if (!known.some((one) => one.id === id))
       variants.set(name, [...known, { id, definition, version }])
   }
-  // Earlier definitions count as far back as the index has had its name, and until one is known to be built.
+  // Earlier definitions count as far back as the index has had its name, and until one is known to
+  // be built.
   let names = Object.keys(definitionsOf(latestOf(record)))
   for (const version of record.versions.toReversed()) {
     const definitions = definitionsOf(version)

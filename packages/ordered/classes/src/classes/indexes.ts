@@ -1,13 +1,18 @@
-// The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
-// (docs/internals/ordered.md).
+// The indexes of classes at one node: it tells the groups that the node leads which indexes the
+// catalog asks for, and queries all groups (docs/internals/ordered.md).
 //
-// The groups' answer is used only if all of them have built the index, and if the instances have the fields that the querying code expects
-// (shapes.ts). Otherwise the node takes the entries from upgraded copies (index-copies.ts).
+// The groups' answer is used only if all of them have built the index, and if the instances have
+// the fields that the querying code expects (shapes.ts). Otherwise the node takes the entries from
+// upgraded copies (index-copies.ts).
 //
-//   variant      one definition of an index. After a deploy has changed it, the earlier one serves until all groups have built the new one
-//   trial        a deploy's test of its upgrade on copies of some instances, which shows the indexed fields that change (index-trial.ts)
-//   presumed     only the trial says that the stored entries fit, so those that a query returns are checked (`entriesOf`)
-//   correction   entries that this node has computed from upgraded copies. With `isWhole`, they replace the stored index entirely
+//   variant      one definition of an index. After a deploy has changed it, the earlier one serves
+//                until all groups have built the new one
+//   trial        a deploy's test of its upgrade on copies of some instances, which shows the
+//                indexed fields that change (index-trial.ts)
+//   presumed     only the trial says that the stored entries fit, so those that a query returns are
+//                checked (`entriesOf`)
+//   correction   entries that this node has computed from upgraded copies. With `isWhole`, they
+//                replace the stored index entirely
 
 import { randomBytes } from 'node:crypto'
 import {
@@ -59,7 +64,9 @@ interface Asked {
 export interface Effort {
   /** How often the groups were asked. */
   reads: number
-  /** The ranges of keys in these questions, and the instances that were fetched to check entries. */
+  /**
+   * The ranges of keys in these questions, and the instances that were fetched to check entries.
+   */
   ranges: number
   /** The entries that they have returned. */
   entries: number
@@ -75,7 +82,9 @@ const BUILD_WAIT_MS = 5_000
 const DEPLOY_WAIT_MS = 10_000
 const RETRY_MS = { first: 10, longest: 250 }
 
-/** A query that meets an outdated instance after the sweep restarts the sweep, at most this often. */
+/**
+ * A query that meets an outdated instance after the sweep restarts the sweep, at most this often.
+ */
 const RESWEEP_MS = 60_000
 
 /** Between the notices to watchers, and after a poll that has failed. */
@@ -225,7 +234,9 @@ export class Indexes {
   #sourceOf(asked: Asked, effort: Effort = { reads: 0, ranges: 0, entries: 0 }): IndexSource {
     const { className, index } = asked
     let { only } = asked
-    /** Set once this node has computed the whole index itself. The query's further reads reuse it. */
+    /**
+     * Set once this node has computed the whole index itself. The query's further reads reuse it.
+     */
     let computed: { found: Found; correction: Correction; variant: Variant } | undefined
     return {
       className,
@@ -275,7 +286,10 @@ export class Indexes {
     return this.#cursorSecret(asked)
   }
 
-  /** Waits a few seconds for an index that cannot answer yet. A query function waits only briefly for a build, and then has the index computed. */
+  /**
+   * Waits a few seconds for an index that cannot answer yet. A query function waits only briefly
+   * for a build, and then has the index computed.
+   */
   async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
     const { steady, sleep, announce } = this.#parts
     const since = steady()
@@ -295,7 +309,10 @@ export class Indexes {
     }
   }
 
-  /** Asks the latest definition that can answer, and that the query fits. Returns the reason if none can answer yet. */
+  /**
+   * Asks the latest definition that can answer, and that the query fits. Returns the reason if none
+   * can answer yet.
+   */
   async #readOnce(
     asked: Asked,
     questionFor: (variant: Variant) => IndexQuestion,
@@ -330,12 +347,14 @@ export class Indexes {
       const fit = await (isBuilt
         ? this.#check(reading, answer.versions, asked.distrustsTrial)
         : this.#copies.correct(reading))
-      // `fit` is an obstacle (with `misfit`), a correction (with `entries`), or else the verdict that the stored entries serve.
+      // `fit` is an obstacle (with `misfit`), a correction (with `entries`), or else the verdict
+      // that the stored entries serve.
       if (!('misfit' in fit || 'entries' in fit || fit.isPresumed)) {
         this.#copies.forget(reading)
         return { definition, answer, ...fit }
       }
-      // The latest code should be able to use the stored entries after a complete sweep. So an outdated instance may have appeared since.
+      // The latest code should be able to use the stored entries after a complete sweep. So an
+      // outdated instance may have appeared since.
       const isAllUpgraded = isSwept(record) && record.failures.length === 0
       if (isBuilt && isAllUpgraded && version.hash === latestOf(record).hash)
         await this.#sweepAgain(className, record)
@@ -349,7 +368,8 @@ export class Indexes {
         ...(isUnsure && { entriesOf: (ids) => this.#copies.entriesOf(reading, ids) })
       }
       if (!('entries' in fit)) return found
-      // An instance may have upgraded since the first response, which would then have its outdated entries.
+      // An instance may have upgraded since the first response, which would then have its outdated
+      // entries.
       const stored = fit.isWhole ? answer : await ask()
       if (fit.isWhole || stored.ready === stored.all)
         return { ...found, answer: corrected(fit, question, stored), correction: fit }
@@ -380,14 +400,16 @@ export class Indexes {
     if (record === undefined) return false
     const latest = latestOf(record)
     if (version !== undefined && version.hash !== latest.hash) return false
-    // Waiting does not help with a canary, or with an upgrade that has failed: they stay as they are until the next deploy.
+    // Waiting does not help with a canary, or with an upgrade that has failed: they stay as they
+    // are until the next deploy.
     if (isBlocked(obstacle))
       return (
         record.percent === 100 &&
         record.failures.length === 0 &&
         obstacle.details.failed === undefined
       )
-    // If another definition serves, the code of its version may answer instead (queries/queries.ts), unless that has lost an index.
+    // If another definition serves, the code of its version may answer instead
+    // (queries/queries.ts), unless that has lost an index.
     const variants = this.#variantsOf(className, record)
     const earlier = variants.get(index)?.[1]
     if (version === undefined || earlier === undefined) return true
@@ -396,7 +418,10 @@ export class Indexes {
     return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
   }
 
-  /** Restarts the sweep. A node that had missed a deploy can create an outdated instance after the sweep, and nothing else would upgrade it. */
+  /**
+   * Restarts the sweep. A node that had missed a deploy can create an outdated instance after the
+   * sweep, and nothing else would upgrade it.
+   */
   async #sweepAgain(className: string, record: ClassRecord): Promise<void> {
     const now = this.#parts.steady()
     if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS) return
@@ -430,7 +455,10 @@ export class Indexes {
 
   // ── replacing an index ──
 
-  /** The earlier query functions answer until the changed indexes are built, so a deploy waits for that. Returns its warnings. */
+  /**
+   * The earlier query functions answer until the changed indexes are built, so a deploy waits for
+   * that. Returns its warnings.
+   */
   async untilReplaced(name: string): Promise<string[]> {
     const { steady, sleep } = this.#parts
     const since = steady()
@@ -475,7 +503,8 @@ export class Indexes {
       const { version } = latestOf(record)
       try {
         const all = await this.statusOf(name, record)
-        // On an open network, this is left to a node that may ask all groups. While upgrades fail, the earlier code needs its index.
+        // On an open network, this is left to a node that may ask all groups. While upgrades fail,
+        // the earlier code needs its index.
         if (all.some(({ silent, blocked }) => silent ?? blocked)) failures++
         else if (all.every(({ state }) => state !== 'building'))
           await this.#catalog.update(name, (now) => now && withIndexed(now, version))
@@ -514,7 +543,10 @@ export class Indexes {
     }
   }
 
-  /** Long-polls an index for changes. The first poll returns at once, and counts as a change, because a listener may have queried before it. */
+  /**
+   * Long-polls an index for changes. The first poll returns at once, and counts as a change,
+   * because a listener may have queried before it.
+   */
   async #poll(id: string, listeners: Set<() => void>): Promise<void> {
     const { sleep, stopping } = this.#parts
     this.#polls.set(id, listeners)

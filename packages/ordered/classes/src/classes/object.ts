@@ -1,6 +1,7 @@
-// `node.object`: the typed form of `call` and `watch`. Its calls on one instance run in the order in which they were made.
-// Sending them in that order is not enough: they could overtake each other while a JWT is verified or a leader changes. So a call names its predecessor
-// (`after`). If that is impossible, or the coordinator refuses it, the call is sent only when its predecessor has run.
+// `node.object`: the typed form of `call` and `watch`. Its calls on one instance run in the order
+// in which they were made. Sending them in that order is not enough: they could overtake each other
+// while a JWT is verified or a leader changes. So a call names its predecessor (`after`). If that
+// is impossible, or the coordinator refuses it, the call is sent only when its predecessor has run.
 import { randomUUID } from 'node:crypto'
 import {
   type AnyClass,
@@ -17,7 +18,10 @@ type Callable = Pick<Classes, 'call' | 'watch'>
 
 /** One call in the queue of an instance. */
 interface QueuedCall {
-  /** A call on an idle instance gets no key, because the nodes have to store the answer of each call that has one. */
+  /**
+   * A call on an idle instance gets no key, because the nodes have to store the answer of each call
+   * that has one.
+   */
   readonly idempotencyKey: string | undefined
   readonly sent: Promise<void>
   /** Resolves when the call and all before it have run or failed. */
@@ -49,7 +53,8 @@ export function objectOf<T = AnyClass>(
     const queued = { idempotencyKey, sent: sent.promise, ran: ran.promise }
     ofNode.set(key, queue)
     if (queue.push(queued) > PIPELINED) queue.shift()
-    // Lets the next calls go, once this one has ended, or has run and only waits for a later reply (`onWaiting`).
+    // Lets the next calls go, once this one has ended, or has run and only waits for a later reply
+    // (`onWaiting`).
     const release = async (): Promise<void> => {
       if (earlier !== undefined) await earlier.ran
       if (ofNode.get(key)?.at(-1) === queued) ofNode.delete(key)
@@ -111,7 +116,10 @@ function isOwn(error: unknown, code: string): error is HalleyError {
   return error instanceof HalleyError && error.details.method === undefined && error.code === code
 }
 
-/** Deep-copies an argument, because the program may change it while its call is queued. A non-value stays as it is, and the call refuses it. */
+/**
+ * Deep-copies an argument, because the program may change it while its call is queued. A non-value
+ * stays as it is, and the call refuses it.
+ */
 function copyOf(value: unknown, depth: number, copies = new Map<unknown, unknown>()): unknown {
   if (value instanceof Uint8Array) return Uint8Array.from(value)
   if (value instanceof Date) return new Date(value)

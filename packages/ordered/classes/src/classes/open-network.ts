@@ -1,5 +1,6 @@
-// What differs for classes on an open network (docs/build/deploying.md). Code that works in `halley dev` may fail there, so a deploy says
-// how. It only warns, because the same code works on a small network, or with the right settings at the other nodes.
+// What differs for classes on an open network (docs/build/deploying.md). Code that works in
+// `halley dev` may fail there, so a deploy says how. It only warns, because the same code works on
+// a small network, or with the right settings at the other nodes.
 import { classLimitsOf, HIGHEST_OBJECT_LIMITS, hasReads } from '@halley/model'
 import { mentionsCache } from './mentions-cache.ts'
 import type { ClassParts } from './parts.ts'
@@ -7,7 +8,10 @@ import type { Description } from './record.ts'
 
 type Parts = Pick<ClassParts, 'self' | 'open'>
 
-/** The warnings for a deploy on an open network. @param isNew whether this is the first version, which alone gets those that apply to every class */
+/**
+ * The warnings for a deploy on an open network.
+ * @param isNew whether this is the first version, which alone gets those that apply to every class
+ */
 export function openWarnings(
   { open }: Parts,
   { code, ordered, indexes = {} }: Description & { readonly code: string },
@@ -54,7 +58,10 @@ export function openWarnings(
   return warnings
 }
 
-/** Marks a listing that misses instances because this node may not list them all. That is no fault, and asking again does not help. */
+/**
+ * Marks a listing that misses instances because this node may not list them all. That is no fault,
+ * and asking again does not help.
+ */
 export function partialMark(
   { self, open }: Parts,
   silent: readonly string[]

@@ -1,4 +1,5 @@
-// The options of the methods of `node.classes`. If a misspelt `dryRun` were ignored, the class would be deployed.
+// The options of the methods of `node.classes`. If a misspelt `dryRun` were ignored, the class
+// would be deployed.
 import { OWNERSHIP, refuseUnknown } from '@halley/local-client'
 import type { OptionNames } from '@halley/model/spelling'
 import type { JoinOptions } from '../rooms/api.ts'

@@ -1,6 +1,8 @@
-// Who may change a class, or the list of releases: its creator (docs/build/deploying.md). That is its owner if it has one: an Ed25519 key, whose
-// holder can deploy through any node. Otherwise it is the node that first deployed it, and in a private cluster any node. The node that takes a
-// command checks that, and so do the leaders of the groups with the catalog and the releases (guard.ts).
+// Who may change a class, or the list of releases: its creator (docs/build/deploying.md). That is
+// its owner if it has one: an Ed25519 key, whose holder can deploy through any node. Otherwise it
+// is the node that first deployed it, and in a private cluster any node. The node that takes a
+// command checks that, and so do the leaders of the groups with the catalog and the releases
+// (guard.ts).
 //
 // A program gives its own node the private key. A remote node gets a proof instead:
 //
@@ -56,17 +58,25 @@ export function checkCreator(
   throw new HalleyError('NOT_OWNER', message, defined({ creator }))
 }
 
-/** The proof that goes with a write of the catalog or the releases, for the leader of its group to check (guard.ts). */
+/**
+ * The proof that goes with a write of the catalog or the releases, for the leader of its group to
+ * check (guard.ts).
+ */
 export function proofOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): string | undefined {
   return ownerKey === undefined ? PROOF.exec(ownerProof ?? '')?.[0] : proveOwner(ownerKey, wall())
 }
 
-/** The owner of something new. A private cluster gives none, because its tokens say who may deploy. */
+/**
+ * The owner of something new. A private cluster gives none, because its tokens say who may deploy.
+ */
 export function newOwner(parts: Parts, given: Ownership = {}): { readonly owner?: string } {
   return defined({ owner: parts.open && keyOf(parts, given) })
 }
 
-/** The creator of a new class. A private cluster notes the node too, because strangers may reach it later. */
+/**
+ * The creator of a new class. A private cluster notes the node too, because strangers may reach it
+ * later.
+ */
 export function newCreator(
   parts: Parts,
   given: Ownership
@@ -76,7 +86,8 @@ export function newCreator(
 }
 
 /**
- * Something that an import creates. If it had an owner, it belongs to the importer's key, so that a backup outlives a lost one.
+ * Something that an import creates. If it had an owner, it belongs to the importer's key, so that a
+ * backup outlives a lost one.
  * @throws HalleyError NOT_OWNER if it would be left without one on an open network
  */
 export function adopted<T extends ClassCreator>(
@@ -100,7 +111,8 @@ export function ownedRelease(releases: unknown): { readonly owner: string } | un
 }
 
 /**
- * The creator of the list of releases. Only that one writes the list, so its node is the one that has stored it.
+ * The creator of the list of releases. Only that one writes the list, so its node is the one that
+ * has stored it.
  * @param stored the version that holds the list, if there is one
  */
 export function creatorOfReleases(

@@ -1,5 +1,6 @@
-// The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
-// real node and a simulated one (halley-dht/testing) each provide them. The functions at the end make them easier to use.
+// The services that the implementation of classes (classes.ts) needs from its node: clients, key
+// scans, the sandbox, a cache and clocks. A real node and a simulated one (halley-dht/testing) each
+// provide them. The functions at the end make them easier to use.
 
 import {
   type Client,
@@ -24,7 +25,10 @@ import type { Tally } from '../activity/tally.ts'
 
 export interface ClassParts {
   readonly self: string
-  /** Clients for always-writable and for ordered objects. The latter may use reserved keys, such as the catalog's. */
+  /**
+   * Clients for always-writable and for ordered objects. The latter may use reserved keys, such as
+   * the catalog's.
+   */
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
@@ -52,9 +56,15 @@ export interface ClassParts {
   readonly evaluate: (invocation: Invocation) => Outcome | Waiting | Promise<Outcome | Waiting>
   /** If absent, query functions cannot run here. */
   readonly queries?: QueryParts
-  /** Whether no stranger can run a node, so that classes have the limits of deployed code. Default: false. */
+  /**
+   * Whether no stranger can run a node, so that classes have the limits of deployed code. Default:
+   * false.
+   */
   readonly isPrivate?: boolean
-  /** On an open network: the limits of all code, and the nodes that may list all copies or read all indexes. */
+  /**
+   * On an open network: the limits of all code, and the nodes that may list all copies or read all
+   * indexes.
+   */
   readonly open?:
     | {
         readonly limits: ObjectLimits
@@ -62,7 +72,9 @@ export interface ClassParts {
         readonly queriers?: readonly string[]
       }
     | undefined
-  /** Texts that survive a restart. A failed write only costs the next start a read over the network. */
+  /**
+   * Texts that survive a restart. A failed write only costs the next start a read over the network.
+   */
   readonly cache: {
     read(name: string): string | undefined
     write(name: string, text: string | null): Promise<void>
@@ -79,7 +91,9 @@ export interface ClassParts {
   readonly steady: () => number
   /** The time that most nodes agree on, whatever this machine's clock shows. */
   readonly wall: () => number
-  /** This machine's own wall clock, which alone shows at once that it has slept. Default: `wall`. */
+  /**
+   * This machine's own wall clock, which alone shows at once that it has slept. Default: `wall`.
+   */
   readonly ownWall?: () => number
   /** Resolves early when the node stops. */
   readonly sleep: (ms: number) => Promise<void>
@@ -115,13 +129,19 @@ export interface RoomServices {
   readonly count: (name: 'roomGaps' | 'roomEmitsDropped' | 'roomJoinsRefused') => void
 }
 
-/** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */
+/**
+ * One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be
+ * empty.
+ */
 export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Promise<ScannedPage>
 
 export type StoredVersion = Pick<Sibling, 'code' | 'state'> & Partial<Pick<Sibling, 'dot'>>
 
 export interface ScannedPage {
-  /** Each object has the code hash of each sibling. `codes`, `timers` and `versions` are present at least if `withTimers` was set. */
+  /**
+   * Each object has the code hash of each sibling. `codes`, `timers` and `versions` are present at
+   * least if `withTimers` was set.
+   */
   readonly objects: readonly {
     readonly key: string
     readonly codeHashes: readonly string[]

@@ -1,10 +1,13 @@
-// The record of one class in the catalog (catalog.ts), and the pure functions by which deploys, rollbacks and imports change it.
+// The record of one class in the catalog (catalog.ts), and the pure functions by which deploys,
+// rollbacks and imports change it.
 //
-// A rollout gives the latest version to `percent` of the instances (a canary, or "share"), chosen by the hash of their keys. The rest keep the `stable`
-// version. A sweep upgrades idle instances in the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. No instance
-// ever goes back, so those that have the latest version keep it.
+// A rollout gives the latest version to `percent` of the instances (a canary, or "share"), chosen
+// by the hash of their keys. The rest keep the `stable` version. A sweep upgrades idle instances in
+// the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. No
+// instance ever goes back, so those that have the latest version keep it.
 // Instead of the class's source, an instance stores a "stub" with the version's number and hash.
-// A version's `trial` is what its deploy observed when it upgraded copies of some instances. An undo (`halley undo`) holds the calls while it restores data.
+// A version's `trial` is what its deploy observed when it upgraded copies of some instances. An
+// undo (`halley undo`) holds the calls while it restores data.
 
 import { HalleyError, invalidRequest } from '@halley/local-client'
 import { type ClassVersion, defined, isInShare, sha256, stubOf } from '@halley/model'
@@ -12,36 +15,61 @@ import type { ClassView, FailedUpgrade, Migrating, VersionView } from './api.ts'
 
 export interface ClassRecord
   extends Omit<ClassView, 'name' | 'state' | 'stalled' | 'migrating' | 'newMethods' | 'warnings'> {
-  /** A removed class keeps its latest version, so that a new class of that name continues the count. */
+  /**
+   * A removed class keeps its latest version, so that a new class of that name continues the count.
+   */
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
-  /** The progress of an unfinished sweep. It counts only for the rollout that it names (`rolloutOf`). */
+  /**
+   * The progress of an unfinished sweep. It counts only for the rollout that it names
+   * (`rolloutOf`).
+   */
   readonly progress?: Progress & { readonly rollout: string }
   readonly stall?: Stall
   /** The migrations that the sweep of the named rollout waits for. */
   readonly migrating?: Migrating & { readonly rollout: string }
-  /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
+  /**
+   * Until a rollout to all instances has ended: the version that becomes `stable` again if it is
+   * paused.
+   */
   readonly former?: number
-  /** The code before the last deploy, for the rollback of its release. A stored record may lack it. */
+  /**
+   * The code before the last deploy, for the rollback of its release. A stored record may lack it.
+   */
   readonly previous?: Running
   /** Counts how often the sweep of this version was begun again (arrivals.ts). */
   readonly round?: number
   /** The sweep of this round waits for an import. */
   readonly isImporting?: boolean
-  /** Encrypts the cursors of filtered queries (index-cursors.ts). The first node that needs it adds it. */
+  /**
+   * Encrypts the cursors of filtered queries (index-cursors.ts). The first node that needs it adds
+   * it.
+   */
   readonly cursorSecret?: string
   /** An undo holds back the calls until this time, in milliseconds since 1970. */
   readonly heldUntil?: number
-  /** The node that first deployed a class without an owner. A stored record may lack both (../old-data/creators.ts). */
+  /**
+   * The node that first deployed a class without an owner. A stored record may lack both
+   * (../old-data/creators.ts).
+   */
   readonly creator?: string
-  /** Without this, nodes of the previous release neither check the owner of a class that they store, nor send its proof. */
+  /**
+   * Without this, nodes of the previous release neither check the owner of a class that they store,
+   * nor send its proof.
+   */
   readonly isGuarded?: true
-  /** The nodes through which the creator imports instances, and until when, in milliseconds since 1970. */
+  /**
+   * The nodes through which the creator imports instances, and until when, in milliseconds
+   * since 1970.
+   */
   readonly importers?: Readonly<Record<string, number>>
 }
 
-/** The code that a class runs: `hash` is its stable code, and `share` the hash of its canary, which `percent` of the instances get. */
+/**
+ * The code that a class runs: `hash` is its stable code, and `share` the hash of its canary, which
+ * `percent` of the instances get.
+ */
 export interface Running {
   readonly hash: string
   readonly share?: string
@@ -147,7 +175,10 @@ export function isSwept({ state, percent, isPaused }: ClassRecord): boolean {
   return state === 'current' && percent === 100 && !isPaused
 }
 
-/** The hold on calls (`heldUntil`), to carry over. It outlasts the deploys and imports of its undo, and is never taken from an imported file. */
+/**
+ * The hold on calls (`heldUntil`), to carry over. It outlasts the deploys and imports of its undo,
+ * and is never taken from an imported file.
+ */
 function holdOf(record: ClassRecord | undefined): Pick<ClassRecord, 'heldUntil'> {
   return defined({ heldUntil: record?.heldUntil })
 }
@@ -179,7 +210,10 @@ export function targetOf(record: ClassRecord, key: string): ClassVersion {
   return { version, hash }
 }
 
-/** Returns a function that finds an instance's version from the hashes of its stubs, or undefined if the object is not an instance. */
+/**
+ * Returns a function that finds an instance's version from the hashes of its stubs, or undefined if
+ * the object is not an instance.
+ */
 export function versionReader(
   record: ClassRecord
 ): (codeHashes: readonly string[]) => number | undefined {
@@ -224,7 +258,8 @@ export function deployed(
     throw new HalleyError('CODE_INVALID', message)
   }
   const isKnownVersion = latestOf(before).hash === given.hash
-  // Deploying the same code can only widen its canary, because no instance goes back. A paused version spreads only after a resume.
+  // Deploying the same code can only widen its canary, because no instance goes back. A paused
+  // version spreads only after a resume.
   if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion
@@ -239,14 +274,18 @@ export function deployed(
     percent,
     stable,
     ...(percent === 100 && { former: formerOf(before) ?? before.stable }),
-    // A rollback must not bring back a canary that is paused, or that has the very code which it takes back.
+    // A rollback must not bring back a canary that is paused, or that has the very code which it
+    // takes back.
     previous: runningOf(before.isPaused || isKnownVersion ? { ...before, percent: 100 } : before),
     state: 'upgrading',
     failures: []
   }
 }
 
-/** The version before a rollout that has not reached all instances. Undefined if there is no such rollout. */
+/**
+ * The version before a rollout that has not reached all instances. Undefined if there is no such
+ * rollout.
+ */
 function formerOf({ percent, isPaused, stable, state, former }: ClassRecord): number | undefined {
   if (percent < 100 || isPaused) return stable
   return state === 'upgrading' ? former : undefined
@@ -271,7 +310,10 @@ export function resumed(record: ClassRecord): ClassRecord {
   return reopened({ ...rest, ...whole }, false)
 }
 
-/** The version that a rollback goes to by default. Skipping those that were rolled back keeps a second rollback from undoing the first. */
+/**
+ * The version that a rollback goes to by default. Skipping those that were rolled back keeps a
+ * second rollback from undoing the first.
+ */
 export function rollbackTarget(record: ClassRecord): number | undefined {
   const { versions, percent, stable, isPaused } = record
   if (percent < 100 || isPaused) return stable
@@ -281,7 +323,10 @@ export function rollbackTarget(record: ClassRecord): number | undefined {
   )?.version
 }
 
-/** The record with the latest code marked as rolled back. If the rollback asks for that very code, it only ends a pause. */
+/**
+ * The record with the latest code marked as rolled back. If the rollback asks for that very code,
+ * it only ends a pause.
+ */
 export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord {
   const { hash } = latestOf(record)
   if (hash === wantedHash) return resumed(record)
@@ -294,8 +339,9 @@ export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord
 }
 
 /**
- * The record with this earlier code for all instances, as the first half of a rollback that restores a canary. No instance goes back to a lower
- * version, so those that leave the canary need the stable code under a new number.
+ * The record with this earlier code for all instances, as the first half of a rollback that
+ * restores a canary. No instance goes back to a lower version, so those that leave the canary need
+ * the stable code under a new number.
  */
 export function withStableCode(
   record: ClassRecord,
@@ -307,8 +353,9 @@ export function withStableCode(
 }
 
 /**
- * The record after an import. A class that exists keeps its code, because instances may have states that only this code knows. It learns the
- * versions that the imported instances have, and continues above all of them.
+ * The record after an import. A class that exists keeps its code, because instances may have states
+ * that only this code knows. It learns the versions that the imported instances have, and continues
+ * above all of them.
  * @throws HalleyError CONFLICT
  */
 export function imported(
@@ -332,16 +379,21 @@ export function imported(
   const added = wasRemoved ? [] : past.versions.filter((one) => !isKnownVersion(one))
   const versions = [...added, ...kept.versions].sort((a, b) => a.version - b.version)
   const last = latestOf(past)
-  // The code in use needs the highest number. If it has 3 and `past` ends with 5, or with another 3, the same code is added again as 6, or as 4.
+  // The code in use needs the highest number. If it has 3 and `past` ends with 5, or with another
+  // 3, the same code is added again as 6, or as 4.
   if (last.version < latestOf(kept).version || (!wasRemoved && isKnownVersion(last)))
     return { ...kept, versions }
   const version = last.version + 1
   const continued = { ...kept, versions: [...versions, { ...latestOf(kept), version }] }
-  // Paused code must not become stable, so the imported instances keep their versions until the pause ends.
+  // Paused code must not become stable, so the imported instances keep their versions until the
+  // pause ends.
   return kept.isPaused ? continued : { ...continued, percent: 100, stable: version }
 }
 
-/** The record if an instance has a version that the catalog has lost or never had. The class continues above that one. */
+/**
+ * The record if an instance has a version that the catalog has lost or never had. The class
+ * continues above that one.
+ */
 export function withUnknownVersion(
   name: string,
   record: ClassRecord,
@@ -360,7 +412,10 @@ export function withUnknownVersion(
   return { ...continued, versions: continued.versions.filter((one) => one !== version) }
 }
 
-/** How far an unknown version may be ahead of the latest. A forged one must not use up the version numbers. */
+/**
+ * How far an unknown version may be ahead of the latest. A forged one must not use up the version
+ * numbers.
+ */
 const MAX_LEAD = 2 ** 20
 
 /** The record with a new sweep for its rollout. */
@@ -390,7 +445,10 @@ export function progressOf(record: ClassRecord): Progress | undefined {
   return record.progress?.rollout === rolloutOf(record) ? record.progress : undefined
 }
 
-/** The record after one more pass. A node or group stays `missing` only while every pass has missed it, and the sweep is complete when none is. */
+/**
+ * The record after one more pass. A node or group stays `missing` only while every pass has missed
+ * it, and the sweep is complete when none is.
+ */
 export function swept(before: ClassRecord, pass: Progress): ClassRecord {
   const { progress: _, stall: __, migrating: ___, ...record } = before
   const earlier = progressOf(before)
@@ -427,7 +485,11 @@ export function rolloutOf(record: ClassRecord): string {
   return `${record.state} ${record.percent} ${latestOf(record).version} ${record.round ?? 0}${record.isPaused ? ' paused' : ''}`
 }
 
-/** The public view of a record. @param own why this node's sweep is stalled, which the node may have been unable to write into the catalog */
+/**
+ * The public view of a record.
+ * @param own why this node's sweep is stalled, which the node may have been unable to write into
+ *   the catalog
+ */
 export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
   const { ordered, methods, queries, versions, percent, stable, state } = record
   const stalled = stallOf(record) ?? stallOf(record, own)

@@ -1,8 +1,9 @@
-// Checks what an import brings under the keys of classes, and turns seeds into instances. A seed is a version that somebody has written by
-// hand, with a value for some of the fields. Stored as it is, it would be a plain value that blocks its id.
+// Checks what an import brings under the keys of classes, and turns seeds into instances. A seed is
+// a version that somebody has written by hand, with a value for some of the fields. Stored as it
+// is, it would be a plain value that blocks its id.
 //
-// Every version in an export has an `owner`, and a seed has none. So an object that had its key before the class was deployed comes back
-// as it was.
+// Every version in an export has an `owner`, and a seed has none. So an object that had its key
+// before the class was deployed comes back as it was.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { decodedRow, encodedRow } from '@halley/class-model'
 import {
@@ -85,7 +86,8 @@ export class Seeds {
    * Changes nothing.
    * @param key marked as ordered, if the object is
    * @param versions well-formed
-   * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, NOT_OWNER, and the failures of the constructor
+   * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, NOT_OWNER, and the failures of
+   *   the constructor
    */
   async admit(
     key: Key,
@@ -95,14 +97,16 @@ export class Seeds {
     const name = this.#catalog.nameOf(key)
     if (!isClassName(name)) return { versions }
     const isEmpty = versions.every(isPlaceholder)
-    // An always-writable object is imported without a majority too, so it goes by this node's copy of the catalog.
+    // An always-writable object is imported without a majority too, so it goes by this node's copy
+    // of the catalog.
     if (isOrdered(key) && (this.#parts.open || (!isEmpty && versions.some(isHandWritten))))
       await this.#readCatalog()
     const record = this.#catalog.records.get(name)
     if (record === undefined || record.state === 'removed') return { versions }
     const isOfKind = record.ordered === isOrdered(key)
     if (isOfKind) checkCreator(this.#parts, `the class ${name}`, record, ownership)
-    // An object in the other key space blocks no id, and is checked only if it claims to be an instance.
+    // An object in the other key space blocks no id, and is checked only if it claims to be an
+    // instance.
     if (isEmpty || !(isOfKind || versions.some(({ code }) => parseStub(code)))) return { versions }
     const admitted: Admitted[] = []
     for (const version of versions) {
@@ -122,7 +126,10 @@ export class Seeds {
     return this.#reading
   }
 
-  /** Creates the instance as a first call would, without its sends, and then sets the fields of the seed. */
+  /**
+   * Creates the instance as a first call would, without its sends, and then sets the fields of the
+   * seed.
+   */
   async #instanceOf(
     name: string,
     record: ClassRecord,
@@ -133,7 +140,8 @@ export class Seeds {
     const target = targetOf(record, bareKey(key))
     const code = await this.#parts.sources.get(target.hash)
     const now = wall()
-    // A constructor may draw a secret, such as an invitation code, so nobody must be able to guess its random numbers.
+    // A constructor may draw a secret, such as an invitation code, so nobody must be able to guess
+    // its random numbers.
     const randomSeed = () => sha256(`${queries?.secret} ${key} ${now}`)
     const run = (given: Pick<Invocation, 'event'> & Partial<Invocation>) =>
       evaluate({
@@ -142,7 +150,8 @@ export class Seeds {
         ...{ key, source: code, hash: target.hash, caller: { id: self } },
         ...{ time: now, seed: randomSeed, ...given }
       })
-    // The trial runs only the constructor, and replies with the class's fields. An outcome with a `chain` is that of a handler that waits for the network.
+    // The trial runs only the constructor, and replies with the class's fields. An outcome with a
+    // `chain` is that of a handler that waits for the network.
     const source = withCurrentUpgrade(code)
     const trial = await run({
       ...{ event: 'upgrade', isTrial: true, source, hash: sha256(source) },
@@ -152,7 +161,8 @@ export class Seeds {
     const fields = 'chain' in trial ? undefined : classFieldsOf(trial.reply)
     if ('chain' in trial || fields === undefined)
       throw invalidRequest(`the class ${name} does not tell its fields; deploy it again`)
-    // An onPut may insist on a signed-in caller, which an operator is not. The state from the constructor alone is used then.
+    // An onPut may insist on a signed-in caller, which an operator is not. The state from the
+    // constructor alone is used then.
     const put = await run({ event: 'put' })
     const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
     const initial = splitFields(created.state) as State
@@ -186,7 +196,10 @@ export class Seeds {
   }
 }
 
-/** The state with its crdt fields in their forms, and with the bookkeeping that an always-writable instance needs to merge. */
+/**
+ * The state with its crdt fields in their forms, and with the bookkeeping that an always-writable
+ * instance needs to merge.
+ */
 function withCrdtFields(
   declaration: RecordDeclaration,
   state: Uint8Array,
@@ -201,13 +214,18 @@ function isHandWritten({ owner }: ExportedVersion): boolean {
   return owner === undefined
 }
 
-/** `halley undo` replaces an instance by this before it deletes it, so that onDelete does not run. */
+/**
+ * `halley undo` replaces an instance by this before it deletes it, so that onDelete does not run.
+ */
 function isPlaceholder(version: ExportedVersion): boolean {
   const isPlain = version.code === undefined && version.expiresAt !== undefined
   return isPlain && encodeValueOf(version, 'the value')[0] === SIMPLE.null
 }
 
-/** @throws HalleyError unless the version is an instance that can work, a seed of one, or another object from an export */
+/**
+ * @throws HalleyError unless the version is an instance that can work, a seed of one, or another
+ *   object from an export
+ */
 function check(name: string, record: ClassRecord, key: Key, version: ExportedVersion): void {
   const stub = parseStub(version.code)
   // The instances of a class that is being removed may return in another kind.
@@ -243,7 +261,10 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
     throw new HalleyError('KEY_INVALID', `the key has no id after "${name}/"`)
 }
 
-/** The initial state with the given values. A private field may be given without its `#`. @throws HalleyError VALUE_INVALID */
+/**
+ * The initial state with the given values. A private field may be given without its `#`.
+ * @throws HalleyError VALUE_INVALID
+ */
 function stateOf(name: string, given: State, initial: State, fields: ClassFields): State {
   const known = [
     ...new Set([...fields.valued, ...fields.empty, ...fields.optional, ...initial.keys()])
@@ -271,7 +292,10 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
   )
 }
 
-/** The kind of a value, in words. Undefined for null, which says nothing about the type. On another kind, methods would throw, or add 1 to "5". */
+/**
+ * The kind of a value, in words. Undefined for null, which says nothing about the type. On another
+ * kind, methods would throw, or add 1 to "5".
+ */
 function formOf(bytes: EncodedValue | undefined): string | undefined {
   const value = bytes === undefined ? null : withoutContent(bytes)
   if (value === null) return undefined

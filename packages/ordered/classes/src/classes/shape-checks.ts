@@ -1,6 +1,8 @@
-// Checks whether a query's code can read the index entries of all versions that a class's instances have, by the rule of shapes.ts.
-// A node learns the shape (the fields) of a version by running its constructor. It does that once, and only when it meets two different codes.
-// If the entries fit, `missing` has the values of added fields that the reader must fill in, and `isPresumed` says that the fit rests on a sample of upgrades.
+// Checks whether a query's code can read the index entries of all versions that a class's instances
+// have, by the rule of shapes.ts. A node learns the shape (the fields) of a version by running its
+// constructor. It does that once, and only when it meets two different codes. If the entries fit,
+// `missing` has the values of added fields that the reader must fill in, and `isPresumed` says that
+// the fit rests on a sample of upgrades.
 
 import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
 import { upgradeNotesOf } from '../old-data/upgrade-notes.ts'
@@ -11,7 +13,9 @@ import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
 import type { SourceParts } from './sources.ts'
 
-/** Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause. */
+/**
+ * Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause.
+ */
 export interface Misfit {
   readonly misfit: string
   readonly version: number
@@ -25,7 +29,10 @@ const UNKNOWN: CodeShape = { fields: undefined, initial: new Map() }
 
 const CACHED_SHAPES = 256
 
-/** A constructor runs twice, this far apart, to find the initial values that do not depend on the time. Every part of the date differs. */
+/**
+ * A constructor runs twice, this far apart, to find the initial values that do not depend on the
+ * time. Every part of the date differs.
+ */
 const TRIALS_APART_MS = 400 * 86_400_000 + 3_661_001
 
 export class ShapeChecks {
@@ -90,7 +97,8 @@ export class ShapeChecks {
         trial
       }
     } finally {
-      // An unknown shape is not cached: an import may still bring the code, and a trial may have failed under load.
+      // An unknown shape is not cached: an import may still bring the code, and a trial may have
+      // failed under load.
       if (shape.fields === undefined) this.#shapes.delete(hash)
     }
   }
@@ -117,10 +125,14 @@ export class ShapeChecks {
   }
 }
 
-/** Guesses the instances' versions from the class's record, if groups have not counted them by version. */
+/**
+ * Guesses the instances' versions from the class's record, if groups have not counted them by
+ * version.
+ */
 function presumedVersions(record: ClassRecord): readonly ClassVersion[] {
   const { versions, stable, percent, state, failures, round } = record
-  // `stable` is the version outside a canary, and otherwise the latest. After a sweep without failures, no instance has an earlier one.
+  // `stable` is the version outside a canary, and otherwise the latest. After a sweep without
+  // failures, no instance has an earlier one.
   const current = versions.filter(({ version }) => version >= stable)
   if (state === 'current' && failures.length === 0) return current
   // A further round of the sweep follows an import or a recovery, which may bring any version.

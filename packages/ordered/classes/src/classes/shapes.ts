@@ -1,10 +1,13 @@
-// Decides whether the query code of one version of a class may read the instances of another version through an index.
+// Decides whether the query code of one version of a class may read the instances of another
+// version through an index.
 //
-// An index reads fields as they are stored, whatever the version. Code that expects `isHidden` would take an instance that still has
-// `isPrivate` for a public one. So the rule is: **a stored entry is read only if an upgrade between the two versions leaves it as it is.**
-// The fields of a version are known from its constructor, and what its onUpgrade changes from the trial of its deploy (index-trial.ts).
-// Where the table says no, the node computes the entries (index-copies.ts). A trial is only a sample, so where a yes rests on one, the node
-// still checks the entries that it returns (index-pages.ts).
+// An index reads fields as they are stored, whatever the version. Code that expects `isHidden`
+// would take an instance that still has `isPrivate` for a public one. So the rule is: **a stored
+// entry is read only if an upgrade between the two versions leaves it as it is.** The fields of a
+// version are known from its constructor, and what its onUpgrade changes from the trial of its
+// deploy (index-trial.ts). Where the table says no, the node computes the entries
+// (index-copies.ts). A trial is only a sample, so where a yes rests on one, the node still checks
+// the entries that it returns (index-pages.ts).
 //
 //   the later version …                           its code reads earlier instances     earlier code reads its instances
 //   keeps the index's fields                      yes                                  yes
@@ -13,9 +16,10 @@
 //   removes one                                   yes                                  no
 //   adds any other, renames or converts one       no                                   no
 //
-// The index `{ key: ['rank'], where: 'isPublic', with: ['name'] }` sorts its entries by `rank`, has only the instances whose `isPublic` is truthy, and carries
-// `name` in each entry. `where` may also demand values, as `{ state: 'open' }` does. A version's `valued` fields get an initial value, its `empty` ones are
-// declared without one, and its `optional` ones may be absent.
+// The index `{ key: ['rank'], where: 'isPublic', with: ['name'] }` sorts its entries by `rank`, has
+// only the instances whose `isPublic` is truthy, and carries `name` in each entry. `where` may also
+// demand values, as `{ state: 'open' }` does. A version's `valued` fields get an initial value, its
+// `empty` ones are declared without one, and its `optional` ones may be absent.
 
 import type { IndexDefinition, IndexDefinitions } from '@halley/class-model'
 import type { Value } from '@halley/model'
@@ -23,7 +27,10 @@ import type { ClassFields } from '@halley/objects'
 import { hasNewWrite, type UpgradeNotes } from '../old-data/upgrade-notes.ts'
 import type { UpgradeTrial } from './api.ts'
 
-/** From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class is cheap to copy, so its queries are always exact. */
+/**
+ * From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class
+ * is cheap to copy, so its queries are always exact.
+ */
 export const LARGE_CLASS = { instances: 1_000 }
 
 /** What is known about the states of one version. */
@@ -43,7 +50,10 @@ export interface Shape {
 
 export type Fit =
   | {
-      /** The fields of `with` that the instances lack, and the values that their upgrade will give them. */
+      /**
+       * The fields of `with` that the instances lack, and the values that their upgrade will give
+       * them.
+       */
       readonly missing: Readonly<Record<string, Value>>
       /** Only a trial says that onUpgrade leaves the entries as they are. */
       readonly isPresumed?: boolean
@@ -69,17 +79,22 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     const misfit = changeOf(path, instance, later)
     if (misfit === undefined) continue
     const value = addedValue(path, instance, later)
-    // Only an added field can still fit (rows 2 and 3 of the table). If the upgrade gives it a value that entries carry, the reader has to fill that in.
+    // Only an added field can still fit (rows 2 and 3 of the table). If the upgrade gives it a
+    // value that entries carry, the reader has to fill that in.
     if (value === undefined || !isSameEntry(definition, path, value)) return { misfit }
     if (value === null || !definition.with?.includes(path)) continue
-    // An upgraded instance that has cleared the field would look the same as one that has yet to get it.
+    // An upgraded instance that has cleared the field would look the same as one that has yet to
+    // get it.
     if (reader.fields?.optional.includes(path)) return { misfit }
     missing[path] = value
   }
   return { missing, isPresumed: reader.fields?.hasOnUpgrade !== false }
 }
 
-/** Like `fitOf`, for an instance whose upgrade fails. A stored bundle's notes stand in for a trial on it. */
+/**
+ * Like `fitOf`, for an instance whose upgrade fails. A stored bundle's notes stand in for a trial
+ * on it.
+ */
 export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   const [from, to] = [instance.notes, reader.notes]
   if (!from || !to) return { misfit: 'does not list what its upgrade writes' }
@@ -115,7 +130,10 @@ function changeOf(path: string, earlier: Shape, later: Shape): string | undefine
   return mayRewrite(field, earlier, later) ? `may change ${field} in onUpgrade` : undefined
 }
 
-/** The value that an upgrade gives to a new field, or null if it gives none. Undefined unless that is certain, and the same for all. */
+/**
+ * The value that an upgrade gives to a new field, or null if it gives none. Undefined unless that
+ * is certain, and the same for all.
+ */
 function addedValue(path: string, earlier: Shape, later: Shape): Value | undefined {
   if (earlier.fields === undefined || later.fields === undefined || has(earlier, fieldOf(path)))
     return undefined
@@ -130,7 +148,8 @@ function addedValue(path: string, earlier: Shape, later: Shape): Value | undefin
 function isSameEntry({ key, where }: IndexDefinition, path: string, value: Value): boolean {
   if (value === null) return true
   if (key.includes(path)) return false
-  // A missing field fails `where`, unless that demands null. So `where` must either ignore the field, or exclude the instance both with and without the value.
+  // A missing field fails `where`, unless that demands null. So `where` must either ignore the
+  // field, or exclude the instance both with and without the value.
   if (typeof where === 'string') return where !== path || !value
   return !Object.hasOwn(where ?? {}, path) || (where?.[path] !== null && where?.[path] !== value)
 }
@@ -140,7 +159,10 @@ function mayRewrite(field: string, earlier: Shape, { fields, trial }: Shape): bo
   return trial === undefined || !trial.from.includes(earlier.hash) || trial.changes.includes(field)
 }
 
-/** Whether a version has the field. The constructor does not show a field that only methods assign, but an index that names it does. */
+/**
+ * Whether a version has the field. The constructor does not show a field that only methods assign,
+ * but an index that names it does.
+ */
 export function has({ fields, indexes }: Shape, field: string): boolean {
   if (fields?.valued.includes(field) || fields?.empty.includes(field)) return true
   return indexedFields(Object.values(indexes)).includes(field)

@@ -1,12 +1,13 @@
-// Stores and fetches the source code of classes. An instance holds only a stub with the hash of its class's source, which is resolved here
-// before a handler runs. Each source is an ordered value in the cluster, and each node caches those that it has needed, in memory and on
-// disk.
+// Stores and fetches the source code of classes. An instance holds only a stub with the hash of its
+// class's source, which is resolved here before a handler runs. Each source is an ordered value in
+// the cluster, and each node caches those that it has needed, in memory and on disk.
 //
 //   source/HASH     the source; or, if it does not fit into one value, the number of its pieces
 //   source/HASH/0   the first piece, as bytes
 //   fields/HASH     the names of the class's fields, which are kept when the source is deleted
 //
-// Before an upgrade, the node learns the fields of both versions from a trial: a run of each constructor that has no effects.
+// Before an upgrade, the node learns the fields of both versions from a trial: a run of each
+// constructor that has no effects.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { mentionsUnique } from '@halley/class-model'
 import { HalleyError, unlessFails, unlessUnmet } from '@halley/local-client'
@@ -47,15 +48,19 @@ export class Sources {
     this.#catalog = catalog
   }
 
-  /** The invocation with the source of its class in place of an instance's stub. Any other invocation is returned as it is. */
+  /**
+   * The invocation with the source of its class in place of an instance's stub. Any other
+   * invocation is returned as it is.
+   */
   resolve(invocation: Invocation): Invocation | Promise<Invocation | Failed> {
     const stub = parseStub(invocation.source)
     if (stub === undefined) return invocation
     const { hash } = stub
     const { key, event, isTrial } = invocation
     const get = () => (this.#catalog.isBehind(key, stub) ? this.#getAhead(hash) : this.get(hash))
-    // On an open network a request can name any version. So before an instance gets this code, the catalog checks that the class's creator has deployed it.
-    // `permits` returns true if it knows that already, and a promise if it has to read the catalog first.
+    // On an open network a request can name any version. So before an instance gets this code, the
+    // catalog checks that the class's creator has deployed it. `permits` returns true if it knows
+    // that already, and a promise if it has to read the catalog first.
     const givesCode = event === 'put' || (event === 'upgrade' && !isTrial)
     const permitted = !givesCode || this.#catalog.permits(key, stub)
     const found = permitted === true ? get() : permitted.then((is) => (is ? get() : unlisted(stub)))
@@ -73,7 +78,10 @@ export class Sources {
     return { ...invocation, source, hash }
   }
 
-  /** Gets code that is newer than this node's catalog. If it has a unique index, the catalog is read first: a leader enforces only those that it knows. */
+  /**
+   * Gets code that is newer than this node's catalog. If it has a unique index, the catalog is read
+   * first: a leader enforces only those that it knows.
+   */
   #getAhead(hash: string): string | Promise<string> {
     const caughtUp = (source: string) =>
       mentionsUnique(source) ? this.#catalog.read().then(() => source) : source
@@ -81,7 +89,10 @@ export class Sources {
     return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
   }
 
-  /** The code that runs an upgrade. A stored bundle gets the current logic, if that fits CLASS_BYTES. */
+  /**
+   * The code that runs an upgrade. A stored bundle gets the current logic, if that fits
+   * CLASS_BYTES.
+   */
   #forUpgrade(hash: string, source: string): string {
     return this.#upgrading.getOrInsertComputed(hash, () => {
       const current = withCurrentUpgrade(source)
@@ -114,8 +125,9 @@ export class Sources {
   }
 
   /**
-   * Stores a source for `publish`, which puts it into the catalog. If the source was there already, a sweep may be about to delete it.
-   * Writing it again afterwards defeats that deletion, or undoes it.
+   * Stores a source for `publish`, which puts it into the catalog. If the source was there already,
+   * a sweep may be about to delete it. Writing it again afterwards defeats that deletion, or undoes
+   * it.
    */
   async store<T>(source: string, publish: () => Promise<T>): Promise<T> {
     const { ordered } = this.#parts.clients
@@ -137,12 +149,18 @@ export class Sources {
         await clients.ordered.put(key, { value })
   }
 
-  /** Keeps the names of a version's fields, before its source is deleted. An instance of that version may still arrive. */
+  /**
+   * Keeps the names of a version's fields, before its source is deleted. An instance of that
+   * version may still arrive.
+   */
   async keepFields(hash: string, fields: ClassFields): Promise<void> {
     await this.#parts.clients.ordered.put(fieldsKeyOf(hash), { value: JSON.stringify(fields) })
   }
 
-  /** Stands in for a deleted source in the trial that asks for its fields. @throws HalleyError `gone` if they were not kept */
+  /**
+   * Stands in for a deleted source in the trial that asks for its fields.
+   * @throws HalleyError `gone` if they were not kept
+   */
   async #standIn(invocation: Invocation, hash: string, gone: HalleyError): Promise<Invocation> {
     if (gone.code !== 'CLASS_UNKNOWN' || invocation.isTrial !== true) throw gone
     const { value } = await this.#parts.clients.ordered.get(fieldsKeyOf(hash))

@@ -1,16 +1,23 @@
-// Upgrades the instances that a sweep (sweep.ts) could not see. Each node is responsible for the always-writable copies on its own disk:
+// Upgrades the instances that a sweep (sweep.ts) could not see. Each node is responsible for the
+// always-writable copies on its own disk:
 //
-// - It looks through them when it starts, and when it learns that a sweep has ended. So a node that was away catches up.
+// - It looks through them when it starts, and when it learns that a sweep has ended. So a node that
+//   was away catches up.
 // - It notices an outdated copy when it stores one, as in a hand-over or a repair.
-// - If it has missed the removal of a class, it deletes the instances that it holds, and those that it handed over before it knew. Their
-//   receivers cannot do that: to them such a copy looks like that of an import, which may bring the instances before their class.
+// - If it has missed the removal of a class, it deletes the instances that it holds, and those that
+//   it handed over before it knew. Their receivers cannot do that: to them such a copy looks like
+//   that of an import, which may bring the instances before their class.
 //
-// An instance that cannot be upgraded now, for example for lack of a quorum, holds up no other. A later look through the copies finds it again.
+// An instance that cannot be upgraded now, for example for lack of a quorum, holds up no other. A
+// later look through the copies finds it again.
 //
-// Ordered instances are listed once more some time after a sweep, because a call that began before the deploy may have created one.
+// Ordered instances are listed once more some time after a sweep, because a call that began before
+// the deploy may have created one.
 //
-// A class's record in the catalog is `upgrading` or `removing` during a sweep, and `current` or `removed` after it. Its rollout is that state, with the
-// latest version and the share of instances that get it. A copy is outdated if the version in its stub is below its target under that rollout.
+// A class's record in the catalog is `upgrading` or `removing` during a sweep, and `current` or
+// `removed` after it. Its rollout is that state, with the latest version and the share of instances
+// that get it. A copy is outdated if the version in its stub is below its target under that
+// rollout.
 import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { Catalog, Records } from './catalog.ts'
@@ -30,7 +37,9 @@ import { PAUSE_MS, visit } from './sweep.ts'
 const SETTLE_MS = 1_000
 /** By then the calls that began before the deploy have ended. */
 const RELIST_MS = 15_000
-/** Outdated copies of one class that wait in memory. A look through the copies finds further ones. */
+/**
+ * Outdated copies of one class that wait in memory. A look through the copies finds further ones.
+ */
 const MAX_NOTICED = 10_000
 const REMEMBERED_FAILURES = 10_000
 /** More copies than a node hands over in the seconds before it reads the catalog. */
@@ -43,11 +52,17 @@ export class Stragglers {
   readonly #noticed = new Map<string, Set<Key>>()
   /** The classes for which `#lookAgain` runs, each with whether it has to look once more. */
   readonly #looks = new Map<string, boolean>()
-  /** The version to which an instance failed to upgrade. Its copy is stored again at each call, which has just tried the upgrade, so it is ignored. */
+  /**
+   * The version to which an instance failed to upgrade. Its copy is stored again at each call,
+   * which has just tried the upgrade, so it is ignored.
+   */
   readonly #failed = new LruMap<Key, number>(REMEMBERED_FAILURES)
   /** The keys of the instances whose copies this node has dropped. */
   readonly #handedOver = new LruMap<Key, Key>(REMEMBERED_HANDOVERS)
-  /** Whether the catalog has changed since the start. Until then this node's copy of it may be from long ago. */
+  /**
+   * Whether the catalog has changed since the start. Until then this node's copy of it may be from
+   * long ago.
+   */
   #hasReviewed = false
 
   constructor(parts: ClassParts, catalog: Catalog) {
@@ -77,7 +92,8 @@ export class Stragglers {
 
   /**
    * The node has started, or its catalog has changed.
-   * @param turns the classes that this node has helped to sweep. Those whose sweep has ended are removed
+   * @param turns the classes that this node has helped to sweep. Those whose sweep has ended are
+   *   removed
    */
   review(before: Records, turns: Set<string>): void {
     for (const [name, record] of this.#catalog.records) {
@@ -88,14 +104,18 @@ export class Stragglers {
           void this.#lookThrough(name, record, RELIST_MS)
       } else if (record.state === 'current' && latestOf(record).version > 1)
         void this.#lookThrough(name, record, SETTLE_MS)
-      // Only if this node has missed the removal. Otherwise its copies may be those of an import that is about to bring the class back.
+      // Only if this node has missed the removal. Otherwise its copies may be those of an import
+      // that is about to bring the class back.
       else if (record.state === 'removed' && earlier && (takesCalls(earlier) || !this.#hasReviewed))
         void this.#lookThrough(name, record, 0)
     }
     this.#hasReviewed ||= before.size > 0
   }
 
-  /** Lists the class after the delay, and upgrades or deletes the outdated instances. It stops if the rollout changes. */
+  /**
+   * Lists the class after the delay, and upgrades or deletes the outdated instances. It stops if
+   * the rollout changes.
+   */
   #lookThrough(name: string, record: ClassRecord, delayMs: number): Promise<void> {
     const isDue = (): boolean =>
       !this.#parts.stopping.aborted && isSameRollout(record, this.#catalog.records.get(name))
@@ -147,7 +167,10 @@ export class Stragglers {
     this.#noticed.delete(name)
   }
 
-  /** Looks through the class for outdated copies that are not in memory. One such look runs at a time. */
+  /**
+   * Looks through the class for outdated copies that are not in memory. One such look runs at a
+   * time.
+   */
   async #lookAgain(name: string): Promise<void> {
     const isRunning = this.#looks.has(name)
     this.#looks.set(name, true)

@@ -1,12 +1,17 @@
-// A sweep is the background job that upgrades the idle instances of a class after a deploy, or deletes all instances after a removal. Every
-// node that knows of an unfinished sweep tries to take its lease, so another node continues if the holder dies. Each step is idempotent:
-// the lease only avoids duplicate work. An upgrade may begin migrations, and the sweep lasts until these have ended, too.
+// A sweep is the background job that upgrades the idle instances of a class after a deploy, or
+// deletes all instances after a removal. Every node that knows of an unfinished sweep tries to take
+// its lease, so another node continues if the holder dies. Each step is idempotent: the lease only
+// avoids duplicate work. An upgrade may begin migrations, and the sweep lasts until these have
+// ended, too.
 //
-// In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
-// the catalog what is still missing (record.ts). The sweep ends when nothing is.
+// In an open network a node may list only its own groups and copies. The nodes then take turns:
+// each visits what it can list, and notes in the catalog what is still missing (record.ts). The
+// sweep ends when nothing is.
 //
-// A sweep belongs to one rollout: the class's state, its latest version and the share of instances that get it. The sweep begins again when the rollout
-// changes, or when its `round` rises, as after an import. A stall is the reason why a sweep cannot finish. A class that no longer `takesCalls` is being removed.
+// A sweep belongs to one rollout: the class's state, its latest version and the share of instances
+// that get it. The sweep begins again when the rollout changes, or when its `round` rises, as after
+// an import. A stall is the reason why a sweep cannot finish. A class that no longer `takesCalls`
+// is being removed.
 
 import { HalleyError, unlessUnmet } from '@halley/local-client'
 import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
@@ -36,18 +41,26 @@ import {
 import type { SourceParts } from './sources.ts'
 
 const LEASE_MS = 15_000
-/** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */
+/**
+ * Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients.
+ */
 const CONCURRENCY = 16
-/** The least time between two updates of the catalog with the number of migrating instances, because every node reads each update. */
+/**
+ * The least time between two updates of the catalog with the number of migrating instances, because
+ * every node reads each update.
+ */
 const NOTE_MS = 5_000
 /** How many nodes or groups an error message names. */
 const NAMED = 3
-/** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
+/**
+ * Between the passes of a sweep that met a failure. A pass over always-writable objects is
+ * expensive, so the pause grows.
+ */
 export const PAUSE_MS = { first: 2_000, longest: 300_000 }
 
 /**
- * Upgrades one instance, or deletes it if its class is removed. Resolves to the failure, if there is one that would only happen again.
- * An object that is no instance is left alone.
+ * Upgrades one instance, or deletes it if its class is removed. Resolves to the failure, if there
+ * is one that would only happen again. An object that is no instance is left alone.
  * @throws CodedError if a retry may succeed
  */
 export async function visit(
@@ -75,7 +88,10 @@ function shortened(message: string): string {
 export class Sweeps {
   readonly #parts: SourceParts
   readonly #catalog: Catalog
-  /** For each class that this node is sweeping or waiting to sweep, how far the sweep was, and the function that ends its pause. */
+  /**
+   * For each class that this node is sweeping or waiting to sweep, how far the sweep was, and the
+   * function that ends its pause.
+   */
   readonly #running = new Map<string, { readonly stage: string; readonly wake: () => void }>()
   readonly #stalls = new Map<string, Stall>()
   /** The classes in whose latest sweep this node has had a turn. */
@@ -105,12 +121,16 @@ export class Sweeps {
     return isDue && !this.#parts.stopping.aborted ? record : undefined
   }
 
-  /** Takes this node's turns at a sweep until it ends. Each turn tries for the lease and makes a pass, or waits for an import or for other nodes. */
+  /**
+   * Takes this node's turns at a sweep until it ends. Each turn tries for the lease and makes a
+   * pass, or waits for an import or for other nodes.
+   */
   async #run(name: string): Promise<void> {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
     let failures = 0
     const pauseMs = (): number => backoffMs(failures, PAUSE_MS.first, PAUSE_MS.longest)
-    // Whether a change of the catalog ended the last pause; the rollout whose import has had its one wait; the round whose sources were checked.
+    // Whether a change of the catalog ended the last pause; the rollout whose import has had its
+    // one wait; the round whose sources were checked.
     let isWoken = false
     let awaitedImport: string | undefined
     let checkedRound: number | undefined
@@ -133,7 +153,8 @@ export class Sweeps {
         // The importing node begins a new round before this wait is over, unless it has died.
         if (record.isImporting && takesCalls(record) && awaitedImport !== rolloutOf(record))
           awaitedImport = rolloutOf(record)
-        // A node that has had its turn leaves the lease to the others, which the same change has woken.
+        // A node that has had its turn leaves the lease to the others, which the same change has
+        // woken.
         else if (isWoken && progressOf(record)?.nodes.includes(this.#parts.self)) waitMs = pauseMs()
         else if (await lease.hold())
           await this.#pass(name, record, lease).finally(() => lease.release())
@@ -155,7 +176,9 @@ export class Sweeps {
     this.#stalls.delete(name)
   }
 
-  /** Tells all nodes why the sweep cannot finish, so that the one that an operator asks knows it. */
+  /**
+   * Tells all nodes why the sweep cannot finish, so that the one that an operator asks knows it.
+   */
   async #report(name: string, stall: Stall): Promise<void> {
     this.#stalls.set(name, stall)
     try {
@@ -165,12 +188,16 @@ export class Sweeps {
           : now
       )
     } catch (error) {
-      // The log has the reason. A node that cannot write the catalog cannot take the lease either, so each has a reason of its own.
+      // The log has the reason. A node that cannot write the catalog cannot take the lease either,
+      // so each has a reason of its own.
       if (!(error instanceof CodedError)) throw error
     }
   }
 
-  /** Moves the class above an instance's version that the catalog has lost or never had. The instance would otherwise ignore deploys. */
+  /**
+   * Moves the class above an instance's version that the catalog has lost or never had. The
+   * instance would otherwise ignore deploys.
+   */
   async #overtake(name: string, record: ClassRecord, codes: readonly string[]): Promise<void> {
     const isOpen = this.#parts.open !== undefined
     for (const stub of codes.flatMap((code) => parseStub(code) ?? [])) {
@@ -184,14 +211,16 @@ export class Sweeps {
   }
 
   /**
-   * One pass of the sweep. It visits all instances that this node can list, waits for their migrations, records the result in the catalog, and deletes
-   * unused sources. It stops if the class changes meanwhile.
+   * One pass of the sweep. It visits all instances that this node can list, waits for their
+   * migrations, records the result in the catalog, and deletes unused sources. It stops if the
+   * class changes meanwhile.
    * @throws HalleyError if some instances may have been missed
    */
   async #pass(name: string, record: ClassRecord, lease: Lease): Promise<void> {
     const versionOf = versionReader(record)
     const scanner = scannerOf(this.#parts, record)
-    // The stubs themselves (`codes`) are needed only for a version that the record lacks (`#overtake`). Listing them is expensive, so it takes a second read.
+    // The stubs themselves (`codes`) are needed only for a version that the record lacks
+    // (`#overtake`). Listing them is expensive, so it takes a second read.
     const list: Scan = async (prefix, cursor) => {
       const page = await scanner(prefix, cursor)
       const isClear = page.objects.every(
@@ -248,7 +277,8 @@ export class Sweeps {
     for (const hash of hashesIn([record])) {
       if (hashesInUse.has(hash)) continue
       if (takesCalls(record)) await this.#keepFields(name, record, hash)
-      // The leader of the source's group keeps it until it has heard that the class no longer needs it (guard.ts).
+      // The leader of the source's group keeps it until it has heard that the class no longer needs
+      // it (guard.ts).
       if (this.#parts.open) await this.#catalog.spread()
       await this.#parts.sources.delete(hash, isNeeded)
     }
@@ -294,7 +324,10 @@ export class Sweeps {
     })
   }
 
-  /** Runs a version's constructor, and stores the names of its fields before its source is deleted. An instance of that version may still arrive. */
+  /**
+   * Runs a version's constructor, and stores the names of its fields before its source is deleted.
+   * An instance of that version may still arrive.
+   */
   async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
     const code = await this.#parts.sources.getIfKept(hash)
     const trial = await tried(this.#parts, name, { ...record, code })

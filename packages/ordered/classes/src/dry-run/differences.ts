@@ -1,4 +1,5 @@
-// Describes what an upgrade has done to the copy of an instance: to its fields and rows, and the timers and sends that it has caused.
+// Describes what an upgrade has done to the copy of an instance: to its fields and rows, and the
+// timers and sends that it has caused.
 import {
   BOOKKEEPING_FIELD,
   decodeValue,
@@ -47,7 +48,9 @@ export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[]
   return [...fields, ...rows, ...timed, ...sent]
 }
 
-/** None if the values are equal. A change inside a value is shown at the first place that differs. */
+/**
+ * None if the values are equal. A change inside a value is shown at the first place that differs.
+ */
 function changeOf(what: string, path: string, before: unknown, after: unknown): Change[] {
   if (isSame(before, after)) return []
   const change = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed'

@@ -1,8 +1,10 @@
-// Tries a new version of a class on its real instances, without storing anything (`halley deploy --dry-run`).
+// Tries a new version of a class on its real instances, without storing anything
+// (`halley deploy --dry-run`).
 //
-// The node that is asked reads each instance, and upgrades that copy in its own sandbox (upgrade.ts). The result is compared with the copy
-// (differences.ts), offered to the new version's indexes (indexes.ts), and then dropped with its timers and sends. So the instances are not
-// held up, and the other nodes never see the new code.
+// The node that is asked reads each instance, and upgrades that copy in its own sandbox
+// (upgrade.ts). The result is compared with the copy (differences.ts), offered to the new version's
+// indexes (indexes.ts), and then dropped with its timers and sends. So the instances are not held
+// up, and the other nodes never see the new code.
 
 import { invalidRequest } from '@halley/local-client'
 import { type EncodedValue, type Failure, parseStub } from '@halley/model'
@@ -93,7 +95,9 @@ export async function tryUpgrade(
   }
 }
 
-/** Counts the instances by what happened to them, and keeps the first of each kind as its example. */
+/**
+ * Counts the instances by what happened to them, and keeps the first of each kind as its example.
+ */
 class Report {
   tried = 0
   readonly skipped: string[] = []
@@ -128,7 +132,10 @@ class Report {
     this.#note(id, failure)
   }
 
-  /** Tries an instance against the new indexes. An index that cannot hold it already is not reported, since that is no fault of the deploy. */
+  /**
+   * Tries an instance against the new indexes. An index that cannot hold it already is not
+   * reported, since that is no fault of the deploy.
+   */
   index(id: string, before: EncodedValue, after: EncodedValue): void {
     for (const [index, other] of this.#keys.add(id, after))
       count(this.#duplicates, index, { index, instances: 1, ids: [other, id] })

@@ -1,4 +1,5 @@
-// Tries instances against the indexes of a new version. It finds two problems that a deploy itself accepts:
+// Tries instances against the indexes of a new version. It finds two problems that a deploy itself
+// accepts:
 //
 // - An index cannot hold an instance. Queries would leave that instance out.
 // - Two instances would share a key of a unique index. Both would keep working.
@@ -13,7 +14,10 @@ import {
 } from '@halley/class-model'
 import { type EncodedValue, sha256 } from '@halley/model'
 
-/** The most keys that are remembered, which take about 30 MB. Later instances are compared only with these. */
+/**
+ * The most keys that are remembered, which take about 30 MB. Later instances are compared only with
+ * these.
+ */
 const REMEMBERED_KEYS = 200_000
 
 export type TriedIndexes = readonly {
@@ -76,7 +80,10 @@ export class TriedKeys {
     this.#indexes = triedIndexes(definitions).filter(({ definition }) => definition.unique)
   }
 
-  /** Notes the keys of an instance. Returns an earlier instance with one of them, by the name of the index. */
+  /**
+   * Notes the keys of an instance. Returns an earlier instance with one of them, by the name of the
+   * index.
+   */
   add(id: string, state: EncodedValue): Map<string, string> {
     const rivals = new Map<string, string>()
     for (const { name, definition, indexer } of this.#indexes)

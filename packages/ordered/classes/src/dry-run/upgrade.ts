@@ -1,5 +1,6 @@
-// For dry runs and index queries: upgrades a copy of one instance, with its migrations, under the checks that its coordinator would apply.
-// An upgrade takes several runs, which `nextUpgradeRun` chooses. It begins with trials, which only ask the former and the new code for their fields.
+// For dry runs and index queries: upgrades a copy of one instance, with its migrations, under the
+// checks that its coordinator would apply. An upgrade takes several runs, which `nextUpgradeRun`
+// chooses. It begins with trials, which only ask the former and the new code for their fields.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { ROW_BYTES, rowName } from '@halley/class-model'
 import { unlessFails } from '@halley/local-client'
@@ -39,10 +40,16 @@ import type { SourceParts } from '../classes/sources.ts'
 /** The most bytes of an instance's rows that are copied into memory, if its upgrade uses them. */
 export const COPIED_ROWS = { bytes: 64 * 1024 * 1024 }
 
-/** The most batches that are run. A migration that puts further rows into its own range would never end. */
+/**
+ * The most batches that are run. A migration that puts further rows into its own range would never
+ * end.
+ */
 const MIGRATION_STEPS = 2_000
 
-/** The upgrades yield after this time, because small handlers run on the node's main thread, which has other work too. */
+/**
+ * The upgrades yield after this time, because small handlers run on the node's main thread, which
+ * has other work too.
+ */
 const BUSY_MS = 20
 
 /** The sum of an upgrade and the batches of its migrations. */
@@ -65,7 +72,10 @@ export class Upgrade {
   readonly #batches: number
   #busySince: number
 
-  /** @param batches how many batches of migrations to run at most, besides the one that is part of the upgrade */
+  /**
+   * @param batches how many batches of migrations to run at most, besides the one that is part of
+   *   the upgrade
+   */
   constructor(parts: SourceParts, isOrdered: boolean, code: string, batches = MIGRATION_STEPS) {
     this.#batches = batches
     this.#parts = parts
@@ -75,7 +85,10 @@ export class Upgrade {
     this.#busySince = parts.steady()
   }
 
-  /** Most upgrades leave the rows alone, so these are fetched only if a first attempt has asked for them. `skipped`: see `#rowsOf`. */
+  /**
+   * Most upgrades leave the rows alone, so these are fetched only if a first attempt has asked for
+   * them. `skipped`: see `#rowsOf`.
+   */
   async try(key: string, version: StoredVersion): Promise<Upgraded | Failure | 'skipped'> {
     let usesRows = false
     const use = <T>(nothing: T) => {
@@ -175,13 +188,16 @@ export class Upgrade {
     return invocation.isTrial ? outcome : this.#checked(invocation, outcome)
   }
 
-  /** The outcome, or the failure if the coordinator would refuse its crdt fields, timers or sends. */
+  /**
+   * The outcome, or the failure if the coordinator would refuse its crdt fields, timers or sends.
+   */
   #checked(invocation: Invocation, raw: Outcome): Outcome {
     const outcome = withRecordedChanges(invocation, raw, HIGHEST_OBJECT_LIMITS)
     const { eventRules } = this.#parts
     if (eventRules === undefined) return outcome
     const timed = checkTimers(invocation, outcome, { ...OBJECTS_DEFAULTS, ...eventRules })
-    // The check needs an instance's stub as the source, because destinations admit senders by class, and only an instance has one.
+    // The check needs an instance's stub as the source, because destinations admit senders by
+    // class, and only an instance has one.
     const asInstance = { ...invocation, source: stubOf({ version: 1, hash: this.hash }) }
     const event = { request: { op: 'get', key: invocation.key }, outcomes: [] } as const
     return checkSends(event, asInstance, timed, eventRules.destinations)

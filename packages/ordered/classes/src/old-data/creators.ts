@@ -1,7 +1,9 @@
-// Up to 0.9.0, the record of a class without an owner did not say who had deployed it. But each deploy stores the class's source, and a stored
-// value names the node that wrote it. So the node that stored the latest source is noted in the catalog as the class's creator.
+// Up to 0.9.0, the record of a class without an owner did not say who had deployed it. But each
+// deploy stores the class's source, and a stored value names the node that wrote it. So the node
+// that stored the latest source is noted in the catalog as the class's creator.
 //
-// Only the nodes that store the catalog may note that (../classes/guard.ts). Until one has, nobody can change the class on an open network.
+// Only the nodes that store the catalog may note that (../classes/guard.ts). Until one has, nobody
+// can change the class on an open network.
 import { unlessFails } from '@halley/local-client'
 import { CodedError, defined } from '@halley/model'
 import type { Catalog } from '../classes/catalog.ts'
@@ -26,7 +28,10 @@ export class OldCreators {
     if (this.#parts.open && !this.#isRunning) void this.#run()
   }
 
-  /** The record, with its creator if this node could note it. @throws HalleyError if the catalog cannot be reached */
+  /**
+   * The record, with its creator if this node could note it.
+   * @throws HalleyError if the catalog cannot be reached
+   */
   async completed(name: string, record: ClassRecord | undefined): Promise<ClassRecord | undefined> {
     if (!this.#parts.open || !lacksCreator(record)) return record
     const noted = this.#catalog.update(name, async (now) => {

@@ -1,11 +1,15 @@
-// A bundle of 0.4.0 has a comment that lists what its onUpgrade writes, and that release answered queries unless the list named an indexed field.
-// Upgraded copies tell that better, so the list is used only for an instance whose upgrade fails, and which therefore has no copy.
+// A bundle of 0.4.0 has a comment that lists what its onUpgrade writes, and that release answered
+// queries unless the list named an indexed field. Upgraded copies tell that better, so the list is
+// used only for an instance whose upgrade fails, and which therefore has no copy.
 import { meaningOf } from '@halley/model'
 
 export interface UpgradeNotes {
   /** A hash of the text of onUpgrade. Undefined in a bundle of 0.3.0. */
   readonly digest: string | undefined
-  /** Each expression that writes. Its path may lack its beginning, and ends with `*` if it names no property. */
+  /**
+   * Each expression that writes. Its path may lack its beginning, and ends with `*` if it names no
+   * property.
+   */
   readonly writes: readonly { readonly path: string; readonly digest: string }[]
 }
 
@@ -23,7 +27,10 @@ export function upgradeNotesOf(code: string): UpgradeNotes | undefined {
   return { digest, writes }
 }
 
-/** Whether only the later version has a write that may reach the path. @param isPrimitive code that is given the value cannot change it */
+/**
+ * Whether only the later version has a write that may reach the path.
+ * @param isPrimitive code that is given the value cannot change it
+ */
 export function hasNewWrite(
   path: string,
   earlier: UpgradeNotes,

@@ -1,8 +1,9 @@
 // Keeps a deploy from changing the rules of a workflow unnoticed (dht/model/src/rules.ts).
 //
-// A stored version may have the rules of 0.3 or 0.4, which run the steps in a `catch` or `finally` block
-// after a cancellation. Today's rules run them only inside `comet.cleanup`, so the same source would skip its
-// refunds. The author confirms the move with `export const rules = '0.5'`. A rollback needs no confirmation.
+// A stored version may have the rules of 0.3 or 0.4, which run the steps in a `catch` or `finally`
+// block after a cancellation. Today's rules run them only inside `comet.cleanup`, so the same
+// source would skip its refunds. The author confirms the move with `export const rules = '0.5'`. A
+// rollback needs no confirmation.
 
 import { HalleyError } from '@halley/local-client'
 import { declaredRules, hasImpliedRules, RULES, sha256 } from '@halley/model'
@@ -24,7 +25,8 @@ export async function checkRules(
   record: ClassRecord | undefined,
   { code, rules }: WorkflowCode
 ): Promise<void> {
-  // Up to 0.9.0, the compiler gave the 0.4 rules to a file that named none. An undo deploys such code again.
+  // Up to 0.9.0, the compiler gave the 0.4 rules to a file that named none. An undo deploys such
+  // code again.
   const hash = sha256(code)
   const isStored = takesCalls(record) && record.versions.some((version) => version.hash === hash)
   if (rules !== declaredRules(code) && !isStored)

@@ -1,10 +1,15 @@
-// Calls and watches the query functions of classes, at the client's node (docs/build/indexes.md). This file verifies the caller and finds
-// the code; run.ts runs a function, and watches.ts shares runs among watchers.
+// Calls and watches the query functions of classes, at the client's node (docs/build/indexes.md).
+// This file verifies the caller and finds the code; run.ts runs a function, and watches.ts shares
+// runs among watchers.
 //
-//   provisional   a result that may miss instances. It fails with INDEX_BUILDING where its receiver could not see that
-//   fleeting      a result that may change although no index does, as when the function has read the clock
-//   hidden        the facts about the caller that a shared run withholds. If the function asks for one, its result is `needs`
-//   blocked       an index that is built, but cannot answer until outdated instances are upgraded. Its error is INDEX_BUILDING too
+//   provisional   a result that may miss instances. It fails with INDEX_BUILDING where its receiver
+//                 could not see that
+//   fleeting      a result that may change although no index does, as when the function has read
+//                 the clock
+//   hidden        the facts about the caller that a shared run withholds. If the function asks for
+//                 one, its result is `needs`
+//   blocked       an index that is built, but cannot answer until outdated instances are upgraded.
+//                 Its error is INDEX_BUILDING too
 
 import {
   abortable,
@@ -59,7 +64,10 @@ type Asked = Omit<FunctionCall, 'caller' | 'hidden'>
 
 type Success = Extract<Result, { value: unknown }>
 
-/** A run of one version of a function. `refusal` is the last INDEX_BUILDING that its queries got, even if the function has caught it. */
+/**
+ * A run of one version of a function. `refusal` is the last INDEX_BUILDING that its queries got,
+ * even if the function has caught it.
+ */
 interface Attempt {
   readonly version: VersionView
   readonly result: Result
@@ -120,7 +128,8 @@ export class Queries {
   }
 
   readonly watch: Classes['watchQuery'] = (className, name, args = [], options = {}) => {
-    // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
+    // The arguments are taken now, but wrong ones are reported by the first result, like all
+    // errors.
     const asked = new Promise<Asked>((resolve) => resolve(askedOf(className, name, args)))
     asked.catch(() => 'the watch may never be read')
     return abortable((signal) => this.#results(asked, options, signal), options.signal)
@@ -209,8 +218,9 @@ export class Queries {
   }
 
   /**
-   * Runs the latest version of a function. An earlier version answers only while the latest has not taken effect. That is so if its deploy still
-   * waits for a changed index, or if it is a rollback whose upgrade fails for most instances, so that these keep the newer code.
+   * Runs the latest version of a function. An earlier version answers only while the latest has not
+   * taken effect. That is so if its deploy still waits for a changed index, or if it is a rollback
+   * whose upgrade fails for most instances, so that these keep the newer code.
    */
   readonly #run: WatchesInit['run'] = async (call, surroundings) => {
     try {
@@ -224,7 +234,8 @@ export class Queries {
         if (refusal === undefined)
           return 'value' in result ? { ...result, isFleeting: true } : result
       }
-      // The build may have ended between the attempts, or the node may have learnt of a later version.
+      // The build may have ended between the attempts, or the node may have learnt of a later
+      // version.
       const now = (last.refusal ?? first.refusal) ? await this.#recordFor(call) : record
       return (now === record ? first : await this.#attempt(call, latestOf(now), surroundings))
         .result
@@ -260,8 +271,9 @@ export class Queries {
   }
 
   /**
-   * Serves a function's read of an instance, or of another class's query function. Such a function runs at this node too, and its queries
-   * count as the reader's own, so a watch of the reader follows them.
+   * Serves a function's read of an instance, or of another class's query function. Such a function
+   * runs at this node too, and its queries count as the reader's own, so a watch of the reader
+   * follows them.
    */
   async #read(reader: FunctionCall, call: ReadCall, host: RunHost): Promise<ReadResult> {
     const { id, key, method, payload } = call
@@ -308,7 +320,10 @@ export class Queries {
     )
   }
 
-  /** The caller of a query, whose proof is yet to be checked. @throws HalleyError unless its JWT is valid */
+  /**
+   * The caller of a query, whose proof is yet to be checked.
+   * @throws HalleyError unless its JWT is valid
+   */
   async #callerOf(options: QueryOptions): Promise<Caller> {
     checkOptions('query', options)
     const caller = callerOf(this.#parts.self, options)
@@ -341,7 +356,9 @@ export class Queries {
   }
 }
 
-/** For stored code that relies on a query having all instances or failing (`omitsFailedUpgrades`). */
+/**
+ * For stored code that relies on a query having all instances or failing (`omitsFailedUpgrades`).
+ */
 function withoutOmissions(host: RunHost, source: string): RunHost {
   const answer: RunHost['answer'] = async (question) => {
     const found = await host.answer(question)
@@ -355,7 +372,10 @@ function refused({ className, index, version: { version } }: Question, { ms }: A
   return { error: incomplete(`the index ${index}`, className, { version }), ms }
 }
 
-/** Fails a provisional result unless its value shows that, as a page does, or whatever else the function derives from `isProvisional`. */
+/**
+ * Fails a provisional result unless its value shows that, as a page does, or whatever else the
+ * function derives from `isProvisional`.
+ */
 async function unlessMarkIsHidden(result: Result, name: string): Promise<Result> {
   if (!('value' in result) || result.provisional === undefined) return result
   const unmarked = await result.provisional.unmarked()
@@ -382,12 +402,14 @@ function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefi
   if (refusal === undefined) return undefined
   const earlier = record.versions.filter(({ version }) => version < tried.version)
   const { index, error } = refusal
-  // `details.failed` is set if the upgrade fails for most instances. Only then does the version that they keep (`details.version`) answer.
+  // `details.failed` is set if the upgrade fails for most instances. Only then does the version
+  // that they keep (`details.version`) answer.
   if (isBlocked(error))
     return earlier.find(
       ({ version }) => error.details.failed !== undefined && version === error.details.version
     )
-  // New code would misread the earlier index, which may have another order, other fields and other instances.
+  // New code would misread the earlier index, which may have another order, other fields and other
+  // instances.
   const definitionIn = ({ indexes }: VersionView) => JSON.stringify(indexes?.[index])
   const other = earlier.findLast((version) => definitionIn(version) !== definitionIn(tried))
   return Object.hasOwn(other?.indexes ?? {}, index) ? other : undefined

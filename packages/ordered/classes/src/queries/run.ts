@@ -1,5 +1,6 @@
-// One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries and
-// its reads. ordered/aso/src/guest/queries.js is the other side, in the bundle.
+// One run of a query function, in the sandbox of the client's node. The function is suspended while
+// the groups answer its queries and its reads. ordered/aso/src/guest/queries.js is the other side,
+// in the bundle.
 
 import type { IndexDefinition, IndexItem, IndexQuery } from '@halley/class-model'
 import { errorOf, HalleyError, methodError } from '@halley/local-client'
@@ -63,7 +64,10 @@ export interface Question {
 interface Provisional {
   /** The class whose instances may be missing. */
   readonly className: string
-  /** What the value would be if no page had `isProvisional`. If that is the same value, it hides the mark. Undefined if the function would fail. */
+  /**
+   * What the value would be if no page had `isProvisional`. If that is the same value, it hides the
+   * mark. Undefined if the function would fail.
+   */
   unmarked(): Promise<EncodedValue | undefined>
 }
 
@@ -75,7 +79,10 @@ interface Caveats {
   readonly provisional?: Provisional | undefined
 }
 
-/** `ms`: the query's price in milliseconds of CPU. `omitsOutdated`: it leaves out instances whose upgrade fails. */
+/**
+ * `ms`: the query's price in milliseconds of CPU. `omitsOutdated`: it leaves out instances whose
+ * upgrade fails.
+ */
 export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) &
   Caveats & { readonly ms: number; readonly omitsOutdated?: boolean }
 
@@ -100,12 +107,18 @@ export interface Surroundings extends Pick<Invocation, 'source' | 'isDeployed' |
   charge(ms: number): void
 }
 
-/** The key under which the query functions of a class run, log, and are signed. No instance has it, because an id is never empty. */
+/**
+ * The key under which the query functions of a class run, log, and are signed. No instance has it,
+ * because an id is never empty.
+ */
 export function keyOf(className: string): string {
   return `${className}/`
 }
 
-/** Runs the function, resumes it with the answers to its queries and reads until it ends, charges for it, and turns the outcome into a result. */
+/**
+ * Runs the function, resumes it with the answers to its queries and reads until it ends, charges
+ * for it, and turns the outcome into a result.
+ */
 export async function runFunction(
   run: QueryParts['run'],
   { className, name, payload, caller, hidden }: FunctionCall,
@@ -176,7 +189,8 @@ export async function runFunction(
         error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details)
       }
     }
-    // A failed query that the function has not caught stays Halley's own error, so that clients retry it.
+    // A failed query that the function has not caught stays Halley's own error, so that clients
+    // retry it.
     const uncaught = failures.find((failure) => isSameError(failure, error))
     if (uncaught || !cause) return { error: uncaught ?? error }
     // An error has no mark, and one such as "no such user" may come only from a short list.
@@ -230,7 +244,9 @@ const ONLY_QUERIES: Failure = {
     'a query function can only use query(), count(), comet.object() and comet.queries(); it cannot reach single objects'
 }
 
-/** A query leaves the sandbox as a get of the key `query` or `count`. Undefined for any other call. */
+/**
+ * A query leaves the sandbox as a get of the key `query` or `count`. Undefined for any other call.
+ */
 function questionOf(
   { type, key: kind, payload }: Call,
   className: string,
@@ -248,7 +264,10 @@ function questionOf(
   return { kind, className, index, version, definition, id, range: range ?? {} }
 }
 
-/** Prices in milliseconds of CPU, over all nodes: of asking the groups, of a byte of the answer, and of an entry that is counted. */
+/**
+ * Prices in milliseconds of CPU, over all nodes: of asking the groups, of a byte of the answer, and
+ * of an entry that is counted.
+ */
 const QUERY_MS = 0.5
 const BYTE_MS = 0.000_1
 const COUNTED_MS = 0.000_5
@@ -256,7 +275,10 @@ const COUNTED_MS = 0.000_5
 const RANGE_MS = 0.2
 const FILTERED_MS = 0.005
 
-/** Answers a question from its index, and prices the work. An item shows each field of `with` that it lacks as null. */
+/**
+ * Answers a question from its index, and prices the work. An item shows each field of `with` that
+ * it lacks as null.
+ */
 export async function ask(indexes: Indexes, question: Question): Promise<Answer> {
   const { kind, className, index, version, definition, range } = question
   const effort: Effort = { reads: 0, ranges: 0, entries: 0 }

@@ -1,5 +1,6 @@
-// Answers a workflow's call of a query function. The run sends it as a message, so that it is retried and its result journaled like that of
-// any call. The inbox hands it here instead of to an instance (ordered/order/src/outbox/inbox.ts).
+// Answers a workflow's call of a query function. The run sends it as a message, so that it is
+// retried and its result journaled like that of any call. The inbox hands it here instead of to an
+// instance (ordered/order/src/outbox/inbox.ts).
 import {
   CodedError,
   checkAnswer,

@@ -1,14 +1,16 @@
-// The watched query functions of one class at one node. Work is shared twice, so that it does not grow with the number of watchers:
+// The watched query functions of one class at one node. Work is shared twice, so that it does not
+// grow with the number of watchers:
 //
-// 1. Watchers with the same function and arguments share one watch. Its runs are not told who the watchers are. If the function asks for the
-//    user, the claims or the address, the watch is split into one watch for each value of these. So no watcher gets a result
-//    that was computed from the identity of another.
-// 2. Watches run in rounds, and equal queries of a round go to the groups once. All runs of a round see the same time, so that queries
-//    which depend on it stay equal.
+// 1. Watchers with the same function and arguments share one watch. Its runs are not told who the
+//    watchers are. If the function asks for the user, the claims or the address, the watch is split
+//    into one watch for each value of these. So no watcher gets a result that was computed from the
+//    identity of another.
+// 2. Watches run in rounds, and equal queries of a round go to the groups once. All runs of a round
+//    see the same time, so that queries which depend on it stay equal.
 //
-// A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
-// differs. It also runs when an instance that it has read gives another result. A function that reads the clock, or has failed, runs at
-// intervals too.
+// A watch is due when an index that it has read may have changed. It first repeats its queries, and
+// runs the function only if an answer differs. It also runs when an instance that it has read gives
+// another result. A function that reads the clock, or has failed, runs at intervals too.
 import { type Caller, defined, type Millis, type SeenRead } from '@halley/model'
 import { FollowedReads, type InstanceReads } from '../calls/reads.ts'
 import type { Indexes } from '../classes/indexes.ts'
@@ -28,15 +30,24 @@ import {
 const ROUND_MS = 250
 const REPEAT_MS = 1_000
 
-/** The interval for a function that has thrown. It may have read the clock, but usually it refuses a caller for good, and each run is logged. */
+/**
+ * The interval for a function that has thrown. It may have read the clock, but usually it refuses a
+ * caller for good, and each run is logged.
+ */
 const REFUSED_MS = 10_000
 
-/** Query functions that run at once in one round. A function that waits for its queries takes room in the sandbox. */
+/**
+ * Query functions that run at once in one round. A function that waits for its queries takes room
+ * in the sandbox.
+ */
 const PARALLEL_RUNS = 32
 
 /** What a run gets from its call or its watch. The functions that it reads get the same. */
 export interface RunHost extends Pick<Surroundings, 'answer' | 'charge'> {
-  /** Read only after the catalog, because a node that has just started has by then compared its clock with a peer's. */
+  /**
+   * Read only after the catalog, because a node that has just started has by then compared its
+   * clock with a peer's.
+   */
   readonly time: () => Millis
   /** Is told each read of an instance. */
   onRead?(read: SeenRead): void
@@ -61,13 +72,19 @@ interface Watch {
   readonly id: string
   readonly call: FunctionCall
   readonly watchers: Set<Watcher>
-  /** New watchers wait for a run that begins after they came, because a result must show every change that was answered before. */
+  /**
+   * New watchers wait for a run that begins after they came, because a result must show every
+   * change that was answered before.
+   */
   readonly newcomers: Set<Watcher>
   /** The last result, and the queries that it depends on. */
   result: Result | undefined
   asked: readonly Asked[]
   readonly followed: FollowedReads
-  /** When the function has to run, whatever its queries answer: 0 for at once, Infinity for only if an answer changes. */
+  /**
+   * When the function has to run, whatever its queries answer: 0 for at once, Infinity for only if
+   * an answer changes.
+   */
   runAt: Millis
   isRunning: boolean
 }
@@ -170,7 +187,10 @@ export class Watches {
     )
   }
 
-  /** Renews the watches with up to PARALLEL_RUNS workers, which share one iterator. So a slow watch delays neither the next round nor, usually, the others. */
+  /**
+   * Renews the watches with up to PARALLEL_RUNS workers, which share one iterator. So a slow watch
+   * delays neither the next round nor, usually, the others.
+   */
   #start(due: readonly Watch[], round: Round): void {
     for (const watch of due) {
       watch.isRunning = true
@@ -199,7 +219,8 @@ export class Watches {
     watch.watchers.delete(payer)
     watch.watchers.add(payer)
     const askAgain = ({ question }: Asked) => this.#ask(question, round, payer)
-    // A newcomer must not get a result whose reads have changed a moment ago, so a function with reads always runs.
+    // A newcomer must not get a result whose reads have changed a moment ago, so a function with
+    // reads always runs.
     if (watch.result !== undefined && watch.runAt === Infinity && watch.followed.size === 0) {
       const [before, again] = [watch.asked, watch.asked.map(askAgain)]
       const areSame = await Promise.all(
@@ -240,7 +261,10 @@ export class Watches {
     }))
   }
 
-  /** How often the index has changed while it was followed. Following begins here, before the first query of it is sent. */
+  /**
+   * How often the index has changed while it was followed. Following begins here, before the first
+   * query of it is sent.
+   */
   #changesOf(question: Question): number {
     const { className, index } = question
     // A run may outlive the last watcher.
@@ -255,7 +279,10 @@ export class Watches {
     return followed.changes
   }
 
-  /** Shows the result. If the function has asked for something personal instead, the watch is split (see the header). */
+  /**
+   * Shows the result. If the function has asked for something personal instead, the watch is split
+   * (see the header).
+   */
   #publish(watch: Watch, result: Result, round: Round): void {
     if (!('needs' in result)) {
       for (const watcher of watch.watchers) watcher.show(result)
@@ -267,7 +294,8 @@ export class Watches {
       this.#leave(watcher)
       joined.add(this.#join(watcher, hidden))
     }
-    // These watchers came before the round began, so new watches can use its answers. An existing watch may have later watchers, so it waits.
+    // These watchers came before the round began, so new watches can use its answers. An existing
+    // watch may have later watchers, so it waits.
     const fresh = [...joined].filter(({ result, isRunning }) => result === undefined && !isRunning)
     this.#start(fresh, round)
   }

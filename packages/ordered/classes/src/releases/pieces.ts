@@ -1,4 +1,5 @@
-// Stores the pieces of pages (ordered/class-model/src/page.ts) as ordered values under their hashes, and removes those that no release uses.
+// Stores the pieces of pages (ordered/class-model/src/page.ts) as ordered values under their
+// hashes, and removes those that no release uses.
 
 import { eachOf } from '@halley/clock'
 import { HalleyError, unlessUnmet } from '@halley/local-client'
@@ -42,7 +43,10 @@ export async function absentPieces(
   return absent
 }
 
-/** Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again, which makes the conditional deletion fail. */
+/**
+ * Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again,
+ * which makes the conditional deletion fail.
+ */
 export async function sweepPieces(
   { scanOrdered, clients, wall }: ClassParts,
   used: ReadonlySet<string>

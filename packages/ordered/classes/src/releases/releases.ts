@@ -1,8 +1,11 @@
-// The releases of a cluster's application (api.ts). Their list is one ordered value, so a page changes at all nodes at once. The list of a
-// page's files is stored like a piece of a file (pieces.ts).
-// A release records the code of each class, as in `{ name: 'seats', hash: A, share: B, percent: 10 }`: A is the stable code, and B a canary,
-// which 10 % of the instances get. Without a canary, the last two are absent. A deploy "widens" a canary if it gives B to more instances, or to all.
-// A release is "in force" until it is rolled back, and the latest one in force is the current one. A class's `previous` is its code before its last deploy.
+// The releases of a cluster's application (api.ts). Their list is one ordered value, so a page
+// changes at all nodes at once. The list of a page's files is stored like a piece of a file
+// (pieces.ts).
+// A release records the code of each class, as in `{ name: 'seats', hash: A, share: B, percent: 10
+// }`: A is the stable code, and B a canary, which 10 % of the instances get. Without a canary, the
+// last two are absent. A deploy "widens" a canary if it gives B to more instances, or to all. A
+// release is "in force" until it is rolled back, and the latest one in force is the current one. A
+// class's `previous` is its code before its last deploy.
 
 import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
 import {
@@ -33,7 +36,10 @@ import { absentPieces, readPiece, storePiece, sweepPieces } from './pieces.ts'
 /** The code of one class in a release. */
 type Code = Release['classes'][number]
 
-/** Without `isGuarded`, nodes of the previous release neither check the owner of the list that they store, nor send its proof. */
+/**
+ * Without `isGuarded`, nodes of the previous release neither check the owner of the list that they
+ * store, nor send its proof.
+ */
 type Stored = Release & { readonly isGuarded?: true }
 
 const WHAT = 'the list of releases'
@@ -41,7 +47,10 @@ const WHAT = 'the list of releases'
 /** As many releases are kept as a class keeps versions. */
 const KEPT = 10
 
-/** How long a page is kept after its release has left the list. An open tab may still need its files, and ten deploys may take only minutes. */
+/**
+ * How long a page is kept after its release has left the list. An open tab may still need its
+ * files, and ten deploys may take only minutes.
+ */
 const RETIRED_MS = 24 * 3_600_000
 /** Limits the storage of such pages, and the lists that a request for a missing file searches. */
 const MOST_RETIRED = 40
@@ -121,7 +130,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   // Stores the page, and then changes the list in one conditional write:
   //   1. With `returnTo`, that release becomes the current one.
   //   2. If the current release has this code and page already, nothing is added.
-  //   3. Otherwise the earlier releases are corrected for a later rollback, and the new one is appended.
+  //   3. Otherwise the earlier releases are corrected for a later rollback, and the new one is
+  //      appended.
   async function add(options: ReleaseOptions): Promise<Release> {
     refuseUnknown('releases.add', options, {
       ...OWNERSHIP,
@@ -159,7 +169,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
         ...(owner && { owner, isGuarded: true })
       })
     }, ownership)
-    // The release that has just left the list keeps its pieces this once, because a concurrent deploy may count on them.
+    // The release that has just left the list keeps its pieces this once, because a concurrent
+    // deploy may count on them.
     if (after !== before && keptPages(before).length > 0) void sweep([...before, ...after])
     return shown(after.findLast(isInForce) as Release)
   }
@@ -174,9 +185,10 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
     }
   }
 
-  // Chooses the release to return to: the current one if classes were deployed since without a release, and otherwise the previous one.
-  // Then checks all classes that differ, rolls them back, and marks the current release as rolled back if it is left.
-  // The list changes last, so that the same command completes a rollback that has failed halfway.
+  // Chooses the release to return to: the current one if classes were deployed since without a
+  // release, and otherwise the previous one. Then checks all classes that differ, rolls them back,
+  // and marks the current release as rolled back if it is left. The list changes last, so that the
+  // same command completes a rollback that has failed halfway.
   async function rollback(ownership?: Ownership): ReturnType<Releases['rollback']> {
     const all = await list()
     await checkMayChange(all, ownership)
@@ -199,7 +211,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const [stable, canary] = [hash, code.share].map((wanted) =>
         versions.findLast((one) => one.hash === wanted)
       )
-      // No deploy has corrected the current release, so its canary may have been paused or rolled back since.
+      // No deploy has corrected the current release, so its canary may have been paused or rolled
+      // back since.
       const hasCanary =
         canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
       if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1)))
@@ -253,15 +266,19 @@ function shown({ isGuarded: _, ...release }: Stored): Release {
   return release
 }
 
-/** The list with a new release. If the list is full, another one leaves it, and its page is retired. */
+/**
+ * The list with a new release. If the list is full, another one leaves it, and its page is retired.
+ */
 function appended(releases: readonly Release[], release: Stored): Release[] {
-  // A release that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
+  // A release that was rolled back is the first to go, so that a series of failed attempts keeps
+  // the last good release.
   const surplus =
     releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
   const staying = releases
     .filter((one) => one !== surplus)
     .map(({ retiredPages: _, ...one }) => one)
-  // `retiredPages` is normally on the latest release, but a stored list may have it on an earlier one.
+  // `retiredPages` is normally on the latest release, but a stored list may have it on an earlier
+  // one.
   const retired = releases.flatMap((one) => one.retiredPages ?? [])
   const leaving = surplus?.page?.hash
   const retiredPages = [
@@ -272,8 +289,9 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
 }
 
 /**
- * The list without the canaries that this deploy widens. Whoever rolls that deploy back wants to be rid of its code, so the rollback ends the canary
- * instead of returning to it. A release that has only started such a canary is dropped.
+ * The list without the canaries that this deploy widens. Whoever rolls that deploy back wants to be
+ * rid of its code, so the rollback ends the canary instead of returning to it. A release that has
+ * only started such a canary is dropped.
  */
 function withoutWidened(releases: readonly Release[], next: readonly Code[]): Release[] {
   const past = (releases.findLast(isInForce)?.classes ?? []).filter((code) =>
@@ -309,8 +327,9 @@ function hasGrown(
 }
 
 /**
- * Corrects the current release to name the code that really ran just before this deploy, since a rollback will restore that code. A class may have
- * been rolled back by itself since, or may be in no release yet.
+ * Corrects the current release to name the code that really ran just before this deploy, since a
+ * rollback will restore that code. A class may have been rolled back by itself since, or may be in
+ * no release yet.
  */
 function beforeDeploy(
   releases: readonly Release[],
@@ -324,7 +343,8 @@ function beforeDeploy(
     const recorded = current.classes.find(({ name }) => name === code.name)
     if (recorded !== undefined && isSameCode(recorded, code)) return [recorded]
     const view = deployed.find(({ name }) => name === code.name) as ClassView
-    // This deploy has not changed the class: its code comes from a rollback, or it is in no release and was deployed before the current one.
+    // This deploy has not changed the class: its code comes from a rollback, or it is in no release
+    // and was deployed before the current one.
     if (!isDeployedSince(view, recorded === undefined ? current.at : 0)) return [code]
     const previous = previousOf(code.name)
     if (previous !== undefined) return [{ name: code.name, ...previous }]
@@ -341,7 +361,10 @@ function beforeDeploy(
   )
 }
 
-/** The classes of a release that have got new code or a wider canary without a further release, as through the library. */
+/**
+ * The classes of a release that have got new code or a wider canary without a further release, as
+ * through the library.
+ */
 function deployedSince({ classes, at }: Release, deployed: readonly ClassView[]): string[] {
   return classes.flatMap((code) => {
     const view = deployed.find(({ name }) => name === code.name)
@@ -353,7 +376,10 @@ function deployedSince({ classes, at }: Release, deployed: readonly ClassView[])
   })
 }
 
-/** Whether the class's latest version was deployed at or after this time. A rollback of the class does not count. */
+/**
+ * Whether the class's latest version was deployed at or after this time. A rollback of the class
+ * does not count.
+ */
 function isDeployedSince({ versions }: ClassView, at: number): boolean {
   return (versions.at(-1)?.deployedAt ?? 0) >= at && !versions.at(-2)?.isRolledBack
 }

@@ -1,14 +1,18 @@
-// Checks a room connection's access again when the room's code changes, or something that `onJoin` has read of other instances. It follows
-// both as a watch does (../calls/reads.ts).
+// Checks a room connection's access again when the room's code changes, or something that `onJoin`
+// has read of other instances. It follows both as a watch does (../calls/reads.ts).
 //
-// In a *check*, `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded. Unless the client is admitted with the same
-// info, its connection ends. It then joins again, and gets the refusal or the new info.
-// A connection also ends if a read stays out of reach, because its access may have been taken away meanwhile.
+// In a *check*, `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded.
+// Unless the client is admitted with the same info, its connection ends. It then joins again, and
+// gets the refusal or the new info.
+// A connection also ends if a read stays out of reach, because its access may have been taken away
+// meanwhile.
 //
-// An `onJoin` that reads nothing, before and after a deploy, decides only about newcomers. It may refuse everybody once a game has begun, and
-// a deploy must not end that game. The same holds for stored code without `rechecksConnections`.
+// An `onJoin` that reads nothing, before and after a deploy, decides only about newcomers. It may
+// refuse everybody once a game has begun, and a deploy must not end that game. The same holds for
+// stored code without `rechecksConnections`.
 //
-// A check is sent as an emit. An emit cannot write, so the error METHOD_WRITES means that `onJoin` has admitted the client.
+// A check is sent as an emit. An emit cannot write, so the error METHOD_WRITES means that `onJoin`
+// has admitted the client.
 import { HalleyError } from '@halley/local-client'
 import { type ClassVersion, hasReads, meaningOf, type SeenRead, seenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
@@ -23,7 +27,10 @@ const PAUSE_MS = 250
 /** How long a read or a check may be out of reach. An election takes less. */
 const OUTAGE_MS = 15_000
 
-/** The method by which a Yjs provider catches up, and learns whether it may write (interfaces/client/src/yjs/document.ts). */
+/**
+ * The method by which a Yjs provider catches up, and learns whether it may write
+ * (interfaces/client/src/yjs/document.ts).
+ */
 const DOCUMENT_METHOD = 'yjsRead'
 
 /** What a run of `onJoin` has depended on. */
@@ -34,7 +41,9 @@ export interface Grounds {
 }
 
 export class Access {
-  /** What the latest run of `onJoin` has read. rooms.ts sets this during each join and each check. */
+  /**
+   * What the latest run of `onJoin` has read. rooms.ts sets this during each join and each check.
+   */
   reads: readonly SeenRead[] = []
   readonly #parts: RoomParts
   readonly #connection: Connection
@@ -54,7 +63,10 @@ export class Access {
     return takesCalls(record) ? targetOf(record, this.#reader.object) : undefined
   }
 
-  /** Forgets what a join has read if the code has no checks, so that neither a change nor an outage of these reads matters. */
+  /**
+   * Forgets what a join has read if the code has no checks, so that neither a change nor an outage
+   * of these reads matters.
+   */
   async afterJoin(): Promise<void> {
     const { target } = this
     if (
@@ -66,12 +78,14 @@ export class Access {
   }
 
   /**
-   * Checks the connection after each change of a read or of the code. Resolves with true if a check has ended the connection.
+   * Checks the connection after each change of a read or of the code. Resolves with true if a check
+   * has ended the connection.
    * @param version of the admitting code. Undefined if the join's response was lost
    */
   async follow(version: number | undefined, check: () => Promise<unknown>): Promise<boolean> {
     const { sources, sleep, steady } = this.#parts
-    // `admitted`: the reads of the last `onJoin` that has admitted the client. `dueAt`: since when the current check is due, over all its retries.
+    // `admitted`: the reads of the last `onJoin` that has admitted the client. `dueAt`: since when
+    // the current check is due, over all its retries.
     for (let admitted = this.reads, dueAt: number | undefined; ; await sleep(PAUSE_MS)) {
       const hasReadChanged = await this.untilChanged({ reads: admitted, version })
       if (this.#isOver) return false
@@ -80,17 +94,20 @@ export class Access {
       dueAt ??= steady()
       try {
         const code = target && (await sources.get(target.hash))
-        // New code needs a check only if `onJoin` has read, if that code can read, or if the room is a Yjs document.
+        // New code needs a check only if `onJoin` has read, if that code can read, or if the room
+        // is a Yjs document.
         const isDue = code && (isFollowed || this.#isDocument || hasReads(code))
         if (code && !meaningOf(code).rechecksConnections) admitted = []
         else if (hasReadChanged || isDue) await check()
       } catch (error) {
         if (!(error instanceof HalleyError)) throw error
-        // After a deploy, every connection is checked. If an overload ended them, their joins would add to it.
-        // So a temporary failure is retried, unless a read has changed. If `onJoin` reads, that lasts for OUTAGE_MS, and then the connection ends.
+        // After a deploy, every connection is checked. If an overload ended them, their joins would
+        // add to it. So a temporary failure is retried, unless a read has changed. If `onJoin`
+        // reads, that lasts for OUTAGE_MS, and then the connection ends.
         const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
         const hasRead = isFollowed || this.reads.length > 0
-        // The check is sent as an emit, a call that may not write. A successful join writes, so this error means success, unless it names a `method`.
+        // The check is sent as an emit, a call that may not write. A successful join writes, so
+        // this error means success, unless it names a `method`.
         if (error.code === 'METHOD_WRITES' && error.details.method === undefined)
           admitted = this.reads
         else if (mayRetry && (!hasRead || steady() - dueAt < OUTAGE_MS)) continue
@@ -99,14 +116,18 @@ export class Access {
           return true
         }
       }
-      // A provider polls only a class that has a `canWrite`, so it would not notice a deploy that adds one.
+      // A provider polls only a class that has a `canWrite`, so it would not notice a deploy that
+      // adds one.
       if (target?.version !== version && this.#isDocument) this.#connection.hear({ type: 'missed' })
       version = target?.version
       dueAt = undefined
     }
   }
 
-  /** Resolves with true when a read gives another result, and with false when the code changes or the connection is over. It outlasts short outages. */
+  /**
+   * Resolves with true when a read gives another result, and with false when the code changes or
+   * the connection is over. It outlasts short outages.
+   */
   async untilChanged({ reads: seen, version }: Grounds): Promise<boolean> {
     const { catalog, reads, sleep, steady } = this.#parts
     const done = new AbortController()
@@ -140,7 +161,10 @@ export class Access {
     })
   }
 
-  /** Ends the connection after a failed check. Changed info or an outage leaves the client its grace period. A refusal by `onJoin` does not. */
+  /**
+   * Ends the connection after a failed check. Changed info or an outage leaves the client its grace
+   * period. A refusal by `onJoin` does not.
+   */
   #leaveAfter({ code, details }: HalleyError): void {
     const isRefused = details.method !== undefined && code !== 'NOT_JOINED'
     this.#connection.leave(isRefused ? 'refused' : 'expired')

@@ -1,10 +1,12 @@
-// One connection at its gateway: what its listener hears, and its calls. subscription.ts tells it what the room's leader says.
+// One connection at its gateway: what its listener hears, and its calls. subscription.ts tells it
+// what the room's leader says.
 //
 //   joining ──► joined ──► leaving ──► ended
 //      └───────────┴──────────────────────┘
 //
-// An emit is a call without a response or a retry. A presence is the value that the other connections of the room see of this one.
-// When rooms.ts joins the room, it sets `key`, the instance's, and `hasGrace`: whether the room keeps the seat of a lost connection for a while.
+// An emit is a call without a response or a retry. A presence is the value that the other
+// connections of the room see of this one. When rooms.ts joins the room, it sets `key`, the
+// instance's, and `hasGrace`: whether the room keeps the seat of a lost connection for a while.
 import type { RoomError, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { checked, encodeCall, HalleyError } from '@halley/local-client'
@@ -23,7 +25,10 @@ import type { CallOptions, CallResult } from '../classes/api.ts'
 import type { JoinOptions, RoomConnection, RoomListener } from './api.ts'
 import type { RoomParts } from './parts.ts'
 
-/** The rate limit of emits: twice what a game sends at 60 frames a second. An emit counts once for each EMIT_BYTES. */
+/**
+ * The rate limit of emits: twice what a game sends at 60 frames a second. An emit counts once for
+ * each EMIT_BYTES.
+ */
 const EMITS: Rate = { size: 240, gain: 120, everyMs: 1_000 }
 const EMIT_BYTES = 2_048
 
@@ -89,7 +94,10 @@ export class Connection implements RoomConnection {
   #emits: TokenBucket | undefined
   #emitsInFlight = 0
   readonly #queued: [method: string, args: readonly (Value | undefined)[]][] = []
-  /** While its client does not read, updates are dropped. `resume` sends all peers again, and `missed` if anything else was dropped (`#hasMissed`). */
+  /**
+   * While its client does not read, updates are dropped. `resume` sends all peers again, and
+   * `missed` if anything else was dropped (`#hasMissed`).
+   */
   #isPaused = false
   #hasMissed = false
 
@@ -130,7 +138,8 @@ export class Connection implements RoomConnection {
       ...(!hasUser && user),
       ...options
     }
-    // A call after the end still goes to the instance, because it may be the retry of one that has run.
+    // A call after the end still goes to the instance, because it may be the retry of one that has
+    // run.
     return parts.call(name, instance, method, args, all, {
       connection: { id: this.id, event: 'call' }
     })
@@ -167,7 +176,8 @@ export class Connection implements RoomConnection {
       parts.call(name, instance, method, args, caller, {
         connection: { id: this.id, event: 'emit' }
       })
-    // Failures are ignored: the instance's log has those of the method, and nobody waits for an emit.
+    // Failures are ignored: the instance's log has those of the method, and nobody waits for an
+    // emit.
     ;(options.meter?.(method, send) ?? send()).then(ended, ended)
   }
 
@@ -219,7 +229,10 @@ export class Connection implements RoomConnection {
     }
   }
 
-  /** If this gateway has begun the leave itself, the listener hears that reason and error instead of the given ones. */
+  /**
+   * If this gateway has begun the leave itself, the listener hears that reason and error instead of
+   * the given ones.
+   */
   end(reason: Ending['reason'], error?: RoomError): void {
     if (this.state === 'ended') return
     this.state = 'ended'

@@ -1,4 +1,5 @@
-// `node.room`: connects the generic handle of a room (ordered/aso/src/rooms/handle.ts) to this node, which opens its connections.
+// `node.room`: connects the generic handle of a room (ordered/aso/src/rooms/handle.ts) to this
+// node, which opens its connections.
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
 import { checkOptions, HalleyError } from '@halley/local-client'
 import type { Value } from '@halley/model'

@@ -1,4 +1,5 @@
-// The peers of one room (its visible connections, with their presence), as a gateway has heard of them. All its clients share them.
+// The peers of one room (its visible connections, with their presence), as a gateway has heard of
+// them. All its clients share them.
 import type { Peer, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import {
@@ -14,7 +15,10 @@ import type { RoomPeers } from '@halley/order'
 
 type Update = RoomUpdate & { type: 'peers' }
 
-/** A new leader knows no presence values. The former peers stay this long, so that none flickers before its gateway has announced it again. */
+/**
+ * A new leader knows no presence values. The former peers stay this long, so that none flickers
+ * before its gateway has announced it again.
+ */
 const GRACE_MS = 3_000
 
 export class Peers {
@@ -32,7 +36,10 @@ export class Peers {
     return this.#unconfirmed !== undefined
   }
 
-  /** Returns what the connections have to hear, if anything. @param isShown whether a connection has been shown the peers so far */
+  /**
+   * Returns what the connections have to hear, if anything.
+   * @param isShown whether a connection has been shown the peers so far
+   */
   take(
     { isFirst, changes }: Omit<RoomPeers, 'key'>,
     now: Millis,
@@ -104,7 +111,10 @@ function readPresence(bytes: EncodedValue): Value {
   return readValue(bytes, ROOM_LIMITS.presenceBytes)
 }
 
-/** Another node has encoded the value. If that node is faulty, the value is null, and the room goes on. */
+/**
+ * Another node has encoded the value. If that node is faulty, the value is null, and the room goes
+ * on.
+ */
 export function readValue(bytes: EncodedValue, limit: number, decode = decodeResult): Value {
   return unlessInvalid(() => decode(withinSize(bytes, 'the value', limit), 'the value')) ?? null
 }

@@ -1,8 +1,11 @@
-// Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file admits joins. A join is a call of the
-// instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
-// The connections that one client opens in turn share a session, the start of their ids. `replaces` is the id of the previous one. If `onJoin` has read other
-// instances, its verdict may change with them or with the class's code. So an admitted connection is checked again after such a change (access.ts). A refused
-// client may come back with `waits`: that connection never joins, and ends as `lost` after such a change, so that the client tries again.
+// Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file
+// admits joins. A join is a call of the instance, and the connection counts as joined when the
+// stream from the leader names it (subscription.ts). The connections that one client opens in turn
+// share a session, the start of their ids. `replaces` is the id of the previous one. If `onJoin`
+// has read other instances, its verdict may change with them or with the class's code. So an
+// admitted connection is checked again after such a change (access.ts). A refused client may come
+// back with `waits`: that connection never joins, and ends as `lost` after such a change, so that
+// the client tries again.
 import type { RoomHandle } from '@halley/aso/room'
 import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
 import {
@@ -45,7 +48,10 @@ const VISITORS = {
   joins: { size: 1_000, gain: 50, everyMs: 1_000 } satisfies Rate
 }
 
-/** Joins and access checks that one node has in flight for a group. Others wait here, to leave room for the calls of those who have joined. */
+/**
+ * Joins and access checks that one node has in flight for a group. Others wait here, to leave room
+ * for the calls of those who have joined.
+ */
 const JOINS_IN_FLIGHT = 64
 
 interface Group {
@@ -62,7 +68,10 @@ export class NodeRooms implements RoomCommands {
   readonly #groups = new Map<number, Group>()
   readonly #visitors = new Map<Source, number>()
   readonly #visitorJoins = new LruMap<Source, TokenBucket>(10_000)
-  /** By session: why a client is kept out, if `onJoin` has read other instances or a check has ended its connection. */
+  /**
+   * By session: why a client is kept out, if `onJoin` has read other instances or a check has ended
+   * its connection.
+   */
   readonly #refusals = new LruMap<string, Grounds>(1_000)
 
   constructor(parts: RoomParts) {
@@ -88,10 +97,12 @@ export class NodeRooms implements RoomCommands {
     const onReads = (reads: readonly SeenRead[]) => {
       access.reads = reads
     }
-    // An emit is a call that may not write. Sent as one, the join only checks that `onJoin` would still admit the client (access.ts).
+    // An emit is a call that may not write. Sent as one, the join only checks that `onJoin` would
+    // still admit the client (access.ts).
     const send = (event: 'join' | 'emit', as: CallOptions) =>
       parts.call(name, instance, JOIN_METHOD, args, as, { connection: { id, event }, onReads })
-    // The version of the class that the join was sent to. Undefined before that, and if it has succeeded without a response.
+    // The version of the class that the join was sent to. Undefined before that, and if it has
+    // succeeded without a response.
     let version: number | undefined
     const remember = () => this.#refusals.set(sessionOf(id), { reads: access.reads, version })
     const run = async (): Promise<void> => {
@@ -124,7 +135,8 @@ export class NodeRooms implements RoomCommands {
       if (!(error instanceof HalleyError)) throw error
       const isTransient = retryOf(error) !== 'no'
       const reads = access.reads.length
-      // With `details.reads`, the client waits for a change. After a failed check it does so even if the new code refuses before its first read.
+      // With `details.reads`, the client waits for a change. After a failed check it does so even
+      // if the new code refuses before its first read.
       const isFollowed = !waits && (reads > 0 || this.#refusals.get(session) !== undefined)
       if (isFollowed) remember()
       connection.end(
@@ -163,7 +175,8 @@ export class NodeRooms implements RoomCommands {
     if (connection.state !== 'joining') return connection.end('left')
     connection.key = key
     this.#groupOf(group).subscription.add(connection)
-    // A join returns false if it has to wait, and true if the room has a grace period (ordered/aso/src/guest/room.js).
+    // A join returns false if it has to wait, and true if the room has a grace period
+    // (ordered/aso/src/guest/room.js).
     const { value } = await send()
     if (value === false)
       throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
@@ -228,7 +241,10 @@ async function takeTurn(group: Group, source: Source, task: () => Promise<unknow
   await task().finally(() => passTurn(group))
 }
 
-/** Gives the place of a finished task to the first waiting source, which then goes to the back. Without one, the place becomes free. */
+/**
+ * Gives the place of a finished task to the first waiting source, which then goes to the back.
+ * Without one, the place becomes free.
+ */
 function passTurn(group: Group): void {
   const [source, queue] = group.waiting.entries().next().value ?? []
   if (source === undefined || queue === undefined) return void group.joinsInFlight--

@@ -1,12 +1,15 @@
-// A gateway's side of the rooms of one Raft group (docs/internals/ordered.md). While the gateway has connections in these rooms, it keeps one long poll at
-// the leader, and hands each page of the leader's stream to the connections.
+// A gateway's side of the rooms of one Raft group (docs/internals/ordered.md). While the gateway
+// has connections in these rooms, it keeps one long poll at the leader, and hands each page of the
+// leader's stream to the connections.
 // In the other direction, it batches their presence values and leaves into announcements.
 //
-// The stream "names" a connection by the entry `joined`. A new stream names again all connections that the leader has for this gateway, and then sends
-// `resumed`. A connection that it has not named by then is lost, unless it is still joining.
+// The stream "names" a connection by the entry `joined`. A new stream names again all connections
+// that the leader has for this gateway, and then sends `resumed`. A connection that it has not
+// named by then is lost, unless it is still joining.
 //
-// Presence is announced at most every 8 ms, so the number of messages does not grow with the number of moves. After a change of leader, the gateway
-// announces all values again, and keeps the former peers for 3 seconds, so that none flickers.
+// Presence is announced at most every 8 ms, so the number of messages does not grow with the number
+// of moves. After a change of leader, the gateway announces all values again, and keeps the former
+// peers for 3 seconds, so that none flickers.
 import type { RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { errorOf, HalleyError, STOPPING } from '@halley/local-client'
@@ -24,7 +27,10 @@ import { type Connection, MISSED, type OwnReason, type Upstream } from './connec
 import type { RoomParts } from './parts.ts'
 import { Peers, readValue } from './peers.ts'
 
-/** The least time between two announcements, and between two pages with peers. A value that comes after a longer pause is sent at once. */
+/**
+ * The least time between two announcements, and between two pages with peers. A value that comes
+ * after a longer pause is sent at once.
+ */
 const ANNOUNCE_MS = 8
 const PEERS_MS = 16
 
@@ -34,22 +40,29 @@ const BYTES_PER_MS = 32
 const ANNOUNCEMENT_BYTES = 256 * 1024
 
 /**
- * After this many polls in a row have timed out, the lease is over, or the group has no leader. The clients had better try another gateway.
- * Polls are counted and not time, so that a pause of this node ends nothing.
+ * After this many polls in a row have timed out, the lease is over, or the group has no leader. The
+ * clients had better try another gateway. Polls are counted and not time, so that a pause of this
+ * node ends nothing.
  */
 const FAILED_POLLS = 6
 
 /** Between attempts that were refused at once. */
 const RETRY_MS = 500
 
-/** The stream names a join as soon as it is committed. If it has not after this time, the connection has left while no stream ran. */
+/**
+ * The stream names a join as soon as it is committed. If it has not after this time, the connection
+ * has left while no stream ran.
+ */
 const UNHEARD_MS = 5_000
 
 const TIDY_MS = 250
 
 interface Room {
   readonly connections: Map<string, Connection>
-  /** The connections of this gateway that the stream has named. It follows the room's peers while there are any. */
+  /**
+   * The connections of this gateway that the stream has named. It follows the room's peers while
+   * there are any.
+   */
   readonly named: Set<string>
   readonly peers: Peers
 }
@@ -64,7 +77,10 @@ export class Subscription implements Upstream {
   readonly #changed = new Set<Connection>()
   readonly #leaves = new Map<string, Announcement['leaves'][number]>()
   #cursor: Cursor = { stream: '', page: 0 }
-  /** The number of the last announcement. The leader ignores the presence values of one that was overtaken. */
+  /**
+   * The number of the last announcement. The leader ignores the presence values of one that was
+   * overtaken.
+   */
   #announced = 0
   #tidyAt = 0
   #isListening = false
@@ -200,7 +216,8 @@ export class Subscription implements Upstream {
     const rooms = [...this.#rooms.values()]
     this.#rooms.clear()
     this.#leaves.clear()
-    // The next poll asks for a new stream. The old one would not name the ended connections again, so their leaves would never be sent.
+    // The next poll asks for a new stream. The old one would not name the ended connections again,
+    // so their leaves would never be sent.
     this.#cursor = { stream: '', page: 0 }
     for (const { connections } of rooms)
       for (const connection of connections.values()) connection.end('lost', errorOf(failure))
@@ -216,7 +233,8 @@ export class Subscription implements Upstream {
   async #announce(): Promise<void> {
     const { self, sleep, stopping } = this.#parts
     this.#isAnnouncing = true
-    // Yields once, so that other changes of this iteration of the event loop go into the same announcement.
+    // Yields once, so that other changes of this iteration of the event loop go into the same
+    // announcement.
     await undefined
     while (this.#changed.size + this.#leaves.size > 0 && !stopping.aborted) {
       const connections = this.#nextChanged()

@@ -1,5 +1,6 @@
-// Counts what the runs of workflows do at this node, for the metrics. It compares a run's state before and after an event
-// (sandbox/src/guest/workflows/run.js), so the code of a workflow reports nothing itself.
+// Counts what the runs of workflows do at this node, for the metrics. It compares a run's state
+// before and after an event (sandbox/src/guest/workflows/run.js), so the code of a workflow reports
+// nothing itself.
 import type { RunStatus } from '@halley/aso/run'
 import type { Counters } from '@halley/local-client'
 import type { EncodedValue } from '@halley/model'
@@ -11,7 +12,10 @@ const ENDS: Readonly<Record<string, Parameters<Counters['add']>[0]>> = {
   failed: 'runsFailed'
 }
 
-/** Marks the failure of an expired run, which was counted when that run ended (sandbox/src/guest/workflows/inheritance.js). */
+/**
+ * Marks the failure of an expired run, which was counted when that run ended
+ * (sandbox/src/guest/workflows/inheritance.js).
+ */
 const INHERITED = /^in an earlier run with this id, which ended at /
 
 function hasCleanupFailed({ cleanupError }: Partial<RunStatus>): boolean {

@@ -1,6 +1,7 @@
-// Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same event for ever.
-// An event that fails through the author's code therefore runs once more, with the failure in its state. That second run records that the workflow has
-// failed (sandbox/src/guest/workflows/run.js).
+// Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop
+// that never waits would fail the same event for ever. An event that fails through the author's
+// code therefore runs once more, with the failure in its state. That second run records that the
+// workflow has failed (sandbox/src/guest/workflows/run.js).
 import { encodeValue, type Failure, LATEST_RULES, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import { fieldsOfRun, rulesFor, sourceUnder } from './rules.ts'
@@ -42,7 +43,10 @@ export function evaluateRun(
   )
 }
 
-/** Whether the run has left a part of its replay to this event. It would never finish if its heap were dropped each time. */
+/**
+ * Whether the run has left a part of its replay to this event. It would never finish if its heap
+ * were dropped each time.
+ */
 export function isRunBehind({ state }: Invocation): boolean {
   return 'isBehind' in fieldsOfRun(state)
 }
@@ -51,13 +55,19 @@ function after(outcomes: Evaluated, next: (outcomes: Outcomes) => Evaluated) {
   return outcomes instanceof Promise ? outcomes.then(next) : next(outcomes)
 }
 
-/** Lets the run's timers be due sooner than `timerLeastMs`, the usual minimum. Its journal bounds its ticks instead. */
+/**
+ * Lets the run's timers be due sooner than `timerLeastMs`, the usual minimum. Its journal bounds
+ * its ticks instead.
+ */
 function withExactTimer(outcome: Outcome | Waiting): Outcome | Waiting {
   if (!('timers' in outcome) || outcome.timers === undefined) return outcome
   return { ...outcome, timers: outcome.timers.map((action) => ({ ...action, isExact: true })) }
 }
 
-/** What the run is told of a failure that its own code has caused, reworded for the workflow's author. Undefined for any other failure. */
+/**
+ * What the run is told of a failure that its own code has caused, reworded for the workflow's
+ * author. Undefined for any other failure.
+ */
 function stoppedBy({ code, message, details = {} }: Failure): object | undefined {
   const { thrown, file, line, column } = details
   const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'

@@ -1,5 +1,6 @@
-// Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/workflows/main.js), so a page costs the same
-// among ten runs and among a million.
+// Lists the runs of a workflow by their state. Each workflow has an index for that
+// (sandbox/src/guest/workflows/main.js), so a page costs the same among ten runs and among a
+// million.
 import {
   RUN_FILTERS,
   RUN_STATES,
@@ -12,7 +13,10 @@ import { HalleyError, invalidRequest } from '@halley/local-client'
 import type { IndexReader } from '../classes/index-reader.ts'
 
 export interface RunsOptions {
-  /** `cleanup-failed` selects the runs that have a `cleanupError` or an `inheritedCleanupError`. Default: all runs, one state after the other. */
+  /**
+   * `cleanup-failed` selects the runs that have a `cleanupError` or an `inheritedCleanupError`.
+   * Default: all runs, one state after the other.
+   */
   readonly state?: RunFilter | undefined
   /** The most runs on the page, 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined
@@ -33,7 +37,10 @@ export interface ListedRun {
   readonly endedAt?: number
   /** The code of the error of a failed or cancelled run. */
   readonly code?: string
-  /** The code of its `cleanupError`. If it has none, the list `cleanup-failed` gives that of its `inheritedCleanupError`. */
+  /**
+   * The code of its `cleanupError`. If it has none, the list `cleanup-failed` gives that of its
+   * `inheritedCleanupError`.
+   */
   readonly cleanupError?: string
 }
 
@@ -91,7 +98,10 @@ export async function listRuns(
   return { runs, ...(page.next !== undefined && { next: page.next }) }
 }
 
-/** The index does not show whether a failed cleanup is that of an expired run with the same id, so the runs that have one are asked. */
+/**
+ * The index does not show whether a failed cleanup is that of an expired run with the same id, so
+ * the runs that have one are asked.
+ */
 async function withOwnErrors(
   reader: RunReader,
   name: string,
@@ -104,7 +114,8 @@ async function withOwnErrors(
       const { value } = await reader.call(name, run.id, 'status', [])
       return (value as RunStatus).cleanupError === undefined ? clean : run
     } catch (error) {
-      // The run may be deleted, forbidden, damaged or busy. That must not hide the other runs of the page.
+      // The run may be deleted, forbidden, damaged or busy. That must not hide the other runs of
+      // the page.
       if (error instanceof HalleyError) return run
       throw error
     }

@@ -1,5 +1,6 @@
-// Chooses the rules (the revision of the runtime's behaviour, packages/dht/model/src/rules.ts) under which an event of a workflow's run executes.
-// A journal replays only under the rules that have written it. So a run keeps its rules until it restarts, whatever code it is resumed with.
+// Chooses the rules (the revision of the runtime's behaviour, packages/dht/model/src/rules.ts)
+// under which an event of a workflow's run executes. A journal replays only under the rules that
+// have written it. So a run keeps its rules until it restarts, whatever code it is resumed with.
 
 import type { RunStatus } from '@halley/aso/run'
 import {
@@ -13,7 +14,10 @@ import {
 } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 
-/** Caches by the hash of the code, which may have megabytes: the rules that it declares, and the code rewritten to declare others. */
+/**
+ * Caches by the hash of the code, which may have megabytes: the rules that it declares, and the
+ * code rewritten to declare others.
+ */
 const declared = new LruMap<string, number>(1_024)
 const revised = new LruMap<string, string>(64)
 

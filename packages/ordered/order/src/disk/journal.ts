@@ -1,19 +1,24 @@
-// The storage of all Raft groups at this node: a sorted map that is read synchronously, and a queue of changes to it.
+// The storage of all Raft groups at this node: a sorted map that is read synchronously, and a queue
+// of changes to it.
 //
-// One write is in flight at a time, and carries whatever has queued up, so all groups share one sync. The queue may be cut anywhere. Callers
-// therefore order their changes so that every prefix is a valid state to restart from.
+// One write is in flight at a time, and carries whatever has queued up, so all groups share one
+// sync. The queue may be cut anywhere. Callers therefore order their changes so that every prefix
+// is a valid state to restart from.
 //
-// Full disk. A Raft member cannot continue after a refused write, and even a deletion takes writes: an entry, a checkpoint, perhaps a vote.
-// So the groups check for room before they queue much. The storage keeps a reserve of space, which they share like this:
+// Full disk. A Raft member cannot continue after a refused write, and even a deletion takes writes:
+// an entry, a checkpoint, perhaps a vote. So the groups check for room before they queue much. The
+// storage keeps a reserve of space, which they share like this:
 //
-//   less than all of it is free   the disk `isFull`: leaders refuse what grows the data, and followers tell their leaders
+//   less than all of it is free   the disk `isFull`: leaders refuse what grows the data, and
+//                                 followers tell their leaders
 //   less than half                followers take only small entries
 //   the rest                      votes, deletions, sweeps and checkpoints
 import type { Span } from '@halley/model'
 
 /**
- * Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can be compared and used in maps. `new`
- * promises that the key has no value yet, which makes its early removal cheaper.
+ * Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can
+ * be compared and used in maps. `new` promises that the key has no value yet, which makes its early
+ * removal cheaper.
  */
 export type Change = readonly [key: string, value: Uint8Array | null, hint?: 'new']
 
@@ -24,7 +29,10 @@ export interface Disk {
   read(key: string): Uint8Array | undefined
   /** In the order of the keys. */
   scan(span: Span): Iterable<Pair>
-  /** Undefined while the disk has room. The journal's writes may use the reserve, which `freeBytes` includes. */
+  /**
+   * Undefined while the disk has room. The journal's writes may use the reserve, which `freeBytes`
+   * includes.
+   */
   room?(): { readonly freeBytes: number; readonly reserveBytes: number } | undefined
 }
 
@@ -57,7 +65,10 @@ export function changeBytes(change: Change): number {
 /** Keys that one sweep removes by default, and the bytes of values that finding them may read. */
 const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
-/** Adds the removals of the first pairs to `changes`. Returns whether it has stopped at a limit, so that more may be left. */
+/**
+ * Adds the removals of the first pairs to `changes`. Returns whether it has stopped at a limit, so
+ * that more may be left.
+ */
 export function addRemovals(changes: Change[], pairs: Iterable<Pair>, limit = SWEEP): boolean {
   let bytes = 0
   for (const pair of pairs) {
@@ -76,7 +87,10 @@ function valueBytes(changes: Iterable<Change>): number {
 /** A position in the queue: the number of changes that were queued up to there. */
 export type Ticket = number
 
-/** Well within the storage's limits for one batch, and small enough that other writers do not wait long. */
+/**
+ * Well within the storage's limits for one batch, and small enough that other writers do not wait
+ * long.
+ */
 const BATCH_CHANGES = 4_000
 const BATCH_BYTES = 4 * 1024 * 1024
 
@@ -87,7 +101,10 @@ export class Journal {
   readonly disk: Disk
   #queue: Change[] = []
   #waiting: { readonly ticket: Ticket; readonly then: () => void }[] = []
-  /** `#durable <= #taken <= #queued`. The changes between the first two are in flight, and those after `#taken` are in `#queue`. */
+  /**
+   * `#durable <= #taken <= #queued`. The changes between the first two are in flight, and those
+   * after `#taken` are in `#queue`.
+   */
   #queued: Ticket = 0
   #taken: Ticket = 0
   #durable: Ticket = 0
@@ -111,7 +128,10 @@ export class Journal {
     return ++this.#queued
   }
 
-  /** Calls `then` when all changes up to the ticket are durable: at once if they are, and not at all if the disk refuses them. */
+  /**
+   * Calls `then` when all changes up to the ticket are durable: at once if they are, and not at all
+   * if the disk refuses them.
+   */
   after(ticket: Ticket, then: () => void): void {
     if (this.isDurable(ticket)) then()
     else this.#waiting.push({ ticket, then })
@@ -130,7 +150,10 @@ export class Journal {
     return this.#roomAbove(1) < 0
   }
 
-  /** Whether there is room for these changes twice: in the log and in the state. Half of the reserve must stay free, or a quarter if they are small. */
+  /**
+   * Whether there is room for these changes twice: in the log and in the state. Half of the reserve
+   * must stay free, or a quarter if they are small.
+   */
   fits(changes: Iterable<Change>): boolean {
     if (this.hasRoom) return true
     const bytes = valueBytes(changes)

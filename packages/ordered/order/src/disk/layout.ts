@@ -1,12 +1,15 @@
-// The key layout of the Raft groups' data on disk, and the formats of its small records. The group set is all groups of the cluster.
+// The key layout of the Raft groups' data on disk, and the formats of its small records. The group
+// set is all groups of the cluster.
 //
 //   F                     the group set: its id, and the number of groups
 //   A                     reserved: a data folder may have an unused record here
 //   E                     a spare copy of F, without which no group can be read
 //   P                     this node's pledge to a candidate for creating the groups
-//   G group s             this node's id as a member of the group, and the group's epoch, which rises with each forced recovery
+//   G group s             this node's id as a member of the group, and the group's epoch, which
+//                         rises with each forced recovery
 //   G group v             Raft's current term, and the vote in it
-//   G group c             the checkpoint (how far the log is applied to the stored state), and the last entry that was dropped from the log
+//   G group c             the checkpoint (how far the log is applied to the stored state), and the
+//                         last entry that was dropped from the log
 //   G group l index       an entry of the log
 //   G group d key         the state (objects/format.ts)
 //
@@ -49,7 +52,10 @@ export type GroupKeys = ReturnType<typeof groupKeys>
 
 /** A stored value cannot be read. */
 export class Damaged extends Error {
-  /** The damage is this node's, so other members may have the value. Otherwise it was replicated as it is. */
+  /**
+   * The damage is this node's, so other members may have the value. Otherwise it was replicated as
+   * it is.
+   */
   readonly isLocal: boolean
 
   constructor(message: string, isLocal = false, cause?: unknown) {
@@ -59,15 +65,19 @@ export class Damaged extends Error {
 }
 
 /**
- * Markers that a Raft snapshot carries in place of a value with a wrong checksum. No format can decode them.
- * `SUSPECT`: another member may still have the value. A leader with such damage tries to leave the group. It sends this marker to a follower only if it needs
- * that follower for the majority that lets it leave.
+ * Markers that a Raft snapshot carries in place of a value with a wrong checksum. No format can
+ * decode them. `SUSPECT`: another member may still have the value. A leader with such damage tries
+ * to leave the group. It sends this marker to a follower only if it needs that follower for the
+ * majority that lets it leave.
  * `LOST`: no member has the value.
  */
 export const SUSPECT = new Uint8Array([0xfe])
 export const LOST = new Uint8Array([0xff])
 
-/** Whether other members may have the value intact: its checksum is wrong here (it reads as no bytes), or it is `SUSPECT`. */
+/**
+ * Whether other members may have the value intact: its checksum is wrong here (it reads as no
+ * bytes), or it is `SUSPECT`.
+ */
 export function isLocalDamage(bytes: Uint8Array | undefined): boolean {
   return bytes?.length === 0 || (bytes?.length === 1 && bytes[0] === SUSPECT[0])
 }
@@ -96,7 +106,10 @@ export interface StoredFormat<T> extends Format<T> {
   tryDecode(bytes: Uint8Array | undefined): T | undefined
 }
 
-/** The format of a value that is stored by itself. It is still a codec, so that it can also be a part of a message. */
+/**
+ * The format of a value that is stored by itself. It is still a codec, so that it can also be a
+ * part of a message.
+ */
 export function stored<Declared extends Codec<unknown>>(
   codec: Declared
 ): Declared & StoredFormat<TypeOf<Declared>> {
@@ -132,19 +145,22 @@ export const MAX_GROUPS = 1_024
 export const GROUP = whole(0, MAX_GROUPS - 1)
 
 /**
- * With more groups than this, a node saves work (groups/local-groups.ts): it caches the groups' storage
- * counters, and searches less often for a missing leader.
+ * With more groups than this, a node saves work (groups/local-groups.ts): it caches the groups'
+ * storage counters, and searches less often for a missing leader.
  */
 export const FEW_GROUPS = 64
 
-/** The record of the creation of a cluster's groups. Its id tells them apart from the groups of any other creation. */
+/**
+ * The record of the creation of a cluster's groups. Its id tells them apart from the groups of any
+ * other creation.
+ */
 export const GROUP_SET = stored(struct({ id: ID, groups: whole(1, MAX_GROUPS) }))
 
 export type GroupSet = TypeOf<typeof GROUP_SET>
 
 /**
- * The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for
- * nothing: its groups may be gone.
+ * The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts
+ * for nothing: its groups may be gone.
  */
 export function storedGroupSet(disk: {
   read(key: string): Uint8Array | undefined
@@ -158,12 +174,18 @@ export const PLEDGE = stored(struct({ candidate: NODE, round: whole() }))
 
 export type Pledge = TypeOf<typeof PLEDGE>
 
-/** `member` is absent if this node is no longer in the group. It then keeps the group's data only for a recovery. */
+/**
+ * `member` is absent if this node is no longer in the group. It then keeps the group's data only
+ * for a recovery.
+ */
 export const MEMBER = stored(struct({ epoch: whole(), member: optional(MEMBER_ID) }))
 
 export const VOTE = stored(struct({ term: whole(), votedFor: orUndefined(MEMBER_ID) }))
 
-/** The checkpoint, and the last entry that was dropped from the log (`base`). The log begins after that entry. */
+/**
+ * The checkpoint, and the last entry that was dropped from the log (`base`). The log begins after
+ * that entry.
+ */
 export const LOG_START = stored(struct({ checkpoint: CHECKPOINT, base: POSITION }))
 
 export const ENTRY = stored(LOG_ENTRY)

@@ -8,8 +8,8 @@ export function membersOn(disk: Disk): number {
 }
 
 /**
- * The changes that take all members from a copy of a disk. The node may have voted and acknowledged entries since the copy was made, so it
- * must not act as the member that it was.
+ * The changes that take all members from a copy of a disk. The node may have voted and acknowledged
+ * entries since the copy was made, so it must not act as the member that it was.
  */
 export function withoutMembers(disk: Disk): Change[] {
   return memberKeys().flatMap((key): Change[] => {

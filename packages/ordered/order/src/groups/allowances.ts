@@ -1,12 +1,14 @@
-// Tracks the resource limits of other nodes. Only the leader runs a group's handlers, so its limits would be the whole group's. Two rules prevent that
-// (reconfiguration.ts):
+// Tracks the resource limits of other nodes. Only the leader runs a group's handlers, so its limits
+// would be the whole group's. Two rules prevent that (reconfiguration.ts):
 //
-// 1. A leader that must refuse an event hands over to a voter that allows more. Leadership never moves between equal nodes, because an object could then
-//    use up the budget of each in turn.
-// 2. Each group keeps a member that is not strict. A node is strict if most nodes of the group's preference list allow more of something. So a few nodes
-//    can neither lower a group's limits, nor gain seats by announcing high ones.
+// 1. A leader that must refuse an event hands over to a voter that allows more. Leadership never
+//    moves between equal nodes, because an object could then use up the budget of each in turn.
+// 2. Each group keeps a member that is not strict. A node is strict if most nodes of the group's
+//    preference list allow more of something. So a few nodes can neither lower a group's limits,
+//    nor gain seats by announcing high ones.
 //
-// An allowance is the limit behind one error code, as a number. A node counts as equal to this one until it has reported other allowances.
+// An allowance is the limit behind one error code, as a number. A node counts as equal to this one
+// until it has reported other allowances.
 import { LruMap, type NodeId } from '@halley/model'
 import { list, pair, type TypeOf, text, whole } from '../wire/codec.ts'
 

@@ -1,25 +1,30 @@
-// Assigns the members and the leader of each group to nodes, so that no node has much more than its share of either.
+// Assigns the members and the leader of each group to nodes, so that no node has much more than its
+// share of either.
 //
-// Hashing alone does not do that: with five groups for each node on average, some node leads three times as many. This is consistent
-// hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2018). A group takes the first nodes of its preference list that are not
-// full. So its members are still found by that list, and few groups move when a node joins or leaves.
+// Hashing alone does not do that: with five groups for each node on average, some node leads three
+// times as many. This is consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam,
+// 2018). A group takes the first nodes of its preference list that are not full. So its members are
+// still found by that list, and few groups move when a node joins or leaves.
 //
-// The assignment depends only on the lists of all groups, and not on who is up or busy. Each leader computes the same one without asking
-// anybody, so groups do not move back and forth.
+// The assignment depends only on the lists of all groups, and not on who is up or busy. Each leader
+// computes the same one without asking anybody, so groups do not move back and forth.
 import { type Millis, type NodeId, REPLICAS } from '@halley/model'
 import type { NodeParts, Site } from '../shared-parts.ts'
 
 type Lists = readonly (readonly NodeId[])[]
 
-/** A node is full at this multiple of its share, rounded up. With less, more groups would move at each change. */
+/**
+ * A node is full at this multiple of its share, rounded up. With less, more groups would move at
+ * each change.
+ */
 const SLACK = 1.15
 
 /** Rather than exceed this multiple, a group takes its leader from outside its list. */
 const MOST_LEADS = 1.5
 
 /**
- * Whether a group may have one member from outside its preference list. Every majority still includes a node of the list. A lookup finds that node, which
- * tells where the other members are.
+ * Whether a group may have one member from outside its preference list. Every majority still
+ * includes a node of the list. A lookup finds that node, which tells where the other members are.
  */
 export function mayHaveOutsider(n: number): boolean {
   return n > 1
@@ -28,7 +33,8 @@ export function mayHaveOutsider(n: number): boolean {
 const PLAIN: Site = { weight: 1 }
 
 /**
- * The members of each group, its leader first. They lie in the same zones as the first `n` nodes of its list.
+ * The members of each group, its leader first. They lie in the same zones as the first `n` nodes of
+ * its list.
  * @param lists the preference list of each group
  */
 export function assign(
@@ -45,7 +51,10 @@ export function assign(
   }))
   const nodes = [...new Set(lists.flat())]
 
-  /** Gives each group members until it has `size`. All groups get their first choice before any gets its second. */
+  /**
+   * Gives each group members until it has `size`. All groups get their first choice before any gets
+   * its second.
+   */
   const fill = (size: number, shareOf: (node: NodeId) => number): void => {
     const loads = new Map(
       nodes.map((id) => [id, { id, zone: siteOf(id).zone, share: shareOf(id), count: 0 }])
@@ -108,7 +117,10 @@ export function assign(
   return groups.map(({ members }) => members)
 }
 
-/** This node's current assignment, which all its leaders share. A node that leads nothing looks nothing up. */
+/**
+ * This node's current assignment, which all its leaders share. A node that leads nothing looks
+ * nothing up.
+ */
 export class Assignment {
   readonly #parts: NodeParts
   readonly #groups: number
@@ -126,12 +138,18 @@ export class Assignment {
     this.#groups = groups
   }
 
-  /** Whether the last two readings of the preference lists agree. They are renewed one by one, so a reading may mix old and new lists. */
+  /**
+   * Whether the last two readings of the preference lists agree. They are renewed one by one, so a
+   * reading may mix old and new lists.
+   */
   get isSteady(): boolean {
     return this.#isSteady
   }
 
-  /** The members that a group should have, its leader first. Undefined until the lists have been read. */
+  /**
+   * The members that a group should have, its leader first. Undefined until the lists have been
+   * read.
+   */
   of(group: number): readonly NodeId[] | undefined {
     return this.#members?.[group]
   }
@@ -142,7 +160,8 @@ export class Assignment {
     if (this.#isReading || now() - this.#readAt < options.heartbeatMs / 2) return
     this.#isReading = true
     const { length } = this.#nodes
-    // With fewer nodes than one lookup finds (REPLICAS, which is 20), each list names all nodes, so one list shows whether any has changed.
+    // With fewer nodes than one lookup finds (REPLICAS, which is 20), each list names all nodes, so
+    // one list shows whether any has changed.
     if (this.#isSteady && length < REPLICAS && this.#lists.every((list) => list.length === length))
       placement.list(0, (list) =>
         sameNodes(list, this.#lists[0]) ? this.#take(this.#lists) : this.#readAll()

@@ -1,7 +1,8 @@
 // Limits how many of a node's groups begin an election at the same time.
 //
-// After a restart, all groups need one. A thousand elections at once would delay each other's messages until they time out, and begin
-// again. So they take turns, and a group that a client waits for skips the queue.
+// After a restart, all groups need one. A thousand elections at once would delay each other's
+// messages until they time out, and begin again. So they take turns, and a group that a client
+// waits for skips the queue.
 import type { Millis } from '@halley/model'
 
 /** A cluster with no more groups than this never waits. */

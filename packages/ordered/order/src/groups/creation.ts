@@ -1,16 +1,20 @@
-// Decides which node creates a cluster's groups. That must happen once: two sets of groups cannot be merged.
+// Decides which node creates a cluster's groups. That must happen once: two sets of groups cannot
+// be merged.
 //
-// A node whose client needs the groups becomes a candidate. It creates them when a majority of the nodes has given it their pledge (vote).
+// A node whose client needs the groups becomes a candidate. It creates them when a majority of the
+// nodes has given it their pledge (vote).
 //
 //   candidate ──claim──► voter      The voter stores its pledge, unless it has one already.
 //   candidate ◄─pledge── voter      It names the candidate that it is pledged to, and the nodes that it knows.
 //   candidate ─release─► voter      That round is over, and has created nothing.
 //
-// A pledge does not expire, since its candidate may have won. Only the candidate can release it. A node that already knows of groups answers with their
-// id and number (the group set) instead, and the candidate adopts those groups.
+// A pledge does not expire, since its candidate may have won. Only the candidate can release it. A
+// node that already knows of groups answers with their id and number (the group set) instead, and
+// the candidate adopts those groups.
 //
-// The node that generated the cluster's id, its maker, is asked first. The voters are the nodes that the candidate knows (its electorate), those that a
-// lookup of the first group finds, and those that pledges name. Rounds count up from `boot`, which differs with each start of the node.
+// The node that generated the cluster's id, its maker, is asked first. The voters are the nodes
+// that the candidate knows (its electorate), those that a lookup of the first group finds, and
+// those that pledges name. Rounds count up from `boot`, which differs with each start of the node.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
 import { GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge } from '../disk/layout.ts'
@@ -39,9 +43,15 @@ export interface CreationInit extends NodeParts {
 interface Round {
   readonly number: number
   readonly voters: Set<NodeId>
-  /** The voters that have pledged, and whether each may have forgotten an earlier pledge or group set. */
+  /**
+   * The voters that have pledged, and whether each may have forgotten an earlier pledge or group
+   * set.
+   */
   readonly pledges: Map<NodeId, boolean>
-  /** A round that has met a rival ends after this time. It differs from node to node, so that one of them wins. */
+  /**
+   * A round that has met a rival ends after this time. It differs from node to node, so that one of
+   * them wins.
+   */
   readonly patientUntil: Millis
   hasRival: boolean
   /** The lookup of the first group's nodes has ended, so these are among the voters. */
@@ -56,11 +66,17 @@ const IDLE_MS = 2_000
 
 export class Creation {
   readonly #init: CreationInit
-  /** Cache of this node's pledge. It is kept for each journal, because a new journal (after a failed write) has to start from the disk. */
+  /**
+   * Cache of this node's pledge. It is kept for each journal, because a new journal (after a failed
+   * write) has to start from the disk.
+   */
   readonly #pledges = new WeakMap<Journal, Pledge | undefined>()
   #round: Round | undefined
   #rounds = 0
-  /** This node has won a round. The group set may be on the disk from then on, even if its write was reported as failed. */
+  /**
+   * This node has won a round. The group set may be on the disk from then on, even if its write was
+   * reported as failed.
+   */
   #hasWon = false
   #neededAt: Millis = Number.NEGATIVE_INFINITY
   #beginsAt: Millis = 0
@@ -75,14 +91,16 @@ export class Creation {
   }
 
   /**
-   * A client of the node `from` waits for the groups. Called again as long as it does. A node campaigns for its own clients, and for those of a node
-   * that has left and so cannot. The maker campaigns for any.
+   * A client of the node `from` waits for the groups. Called again as long as it does. A node
+   * campaigns for its own clients, and for those of a node that has left and so cannot. The maker
+   * campaigns for any.
    */
   need(from: NodeId): void {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
     if (from !== self && creator !== self && !placement.hasLeft(from)) return
-    // A node that is alone but not the maker has yet to reach the cluster that it was told to join, which may have groups.
+    // A node that is alone but not the maker has yet to reach the cluster that it was told to join,
+    // which may have groups.
     if ((isAlone && creator !== self) || placement.hasLeft(self) || this.#hasRecord) return
     if (this.#hasWon) return create()
     if (this.#isIdle) {
@@ -116,7 +134,8 @@ export class Creation {
     if (journal === undefined || this.#hasRecord) return
     if (message.type === 'pledge') return this.#pledged(from, message)
     const earlier = this.#pledgeIn(journal)
-    // The candidate of a damaged pledge may have won, and nobody can release the pledge. So this node abstains.
+    // The candidate of a damaged pledge may have won, and nobody can release the pledge. So this
+    // node abstains.
     if (earlier === 'damaged') return
     const isSame = earlier?.candidate === from && earlier.round === message.round
     if (message.type === 'release') return isSame ? this.#store(journal, undefined) : undefined
@@ -129,7 +148,8 @@ export class Creation {
       nodes: nodes.slice(0, ELECTORATE_NODES),
       mayHaveForgotten
     } as const
-    // The candidate that holds the pledge gets the answer too, so that it releases the pledge if its round is over.
+    // The candidate that holds the pledge gets the answer too, so that it releases the pledge if
+    // its round is over.
     journal.after(journal.write([]), () => {
       for (const to of new Set([from, pledge.candidate])) this.#init.send(to, answer)
     })
@@ -179,7 +199,8 @@ export class Creation {
       round.pledges.set(from, mayHaveForgotten)
       this.#decide(round)
     } else {
-      // The pledge is for an earlier round of this node. It is released only if the node is sure that it has not won that round.
+      // The pledge is for an earlier round of this node. It is released only if the node is sure
+      // that it has not won that round.
       const isRemembered =
         !this.#init.electorate().mayHaveForgotten ||
         (number >= boot && number < boot + this.#rounds)
@@ -188,9 +209,9 @@ export class Creation {
   }
 
   /**
-   * Creates the groups if the round is won: all voters have pledged, or a majority has. The maker breaks a tie.
-   * A voter that may have forgotten an earlier pledge does not count towards that majority. It counts only if all have pledged, since any node that
-   * remembers has then answered.
+   * Creates the groups if the round is won: all voters have pledged, or a majority has. The maker
+   * breaks a tie. A voter that may have forgotten an earlier pledge does not count towards that
+   * majority. It counts only if all have pledged, since any node that remembers has then answered.
    */
   #decide({ voters, pledges, isListed }: Round): void {
     const { self, options, creationFacts, create } = this.#init
@@ -230,5 +251,8 @@ export class Creation {
   }
 }
 
-/** Once a round has this many voters, the candidate adds no more that it knows only from other voters' pledges. */
+/**
+ * Once a round has this many voters, the candidate adds no more that it knows only from other
+ * voters' pledges.
+ */
 const VOTERS = 256

@@ -1,13 +1,18 @@
-// The nodes whose majority has to agree before a cluster's groups are created (creation.ts). In a ring these are its members. The overlay
-// has no such list, and forgets a silent node after a minute, so both sides of a long partition would each count only themselves.
+// The nodes whose majority has to agree before a cluster's groups are created (creation.ts). In a
+// ring these are its members. The overlay has no such list, and forgets a silent node after a
+// minute, so both sides of a long partition would each count only themselves.
 //
-// A node therefore drops others from its electorate only while it reaches a majority of it. This is dynamic voting (Jajodia and Mutchler,
-// 1990): machines can be replaced one by one, but a minority never becomes a majority by waiting.
+// A node therefore drops others from its electorate only while it reaches a majority of it. This is
+// dynamic voting (Jajodia and Mutchler, 1990): machines can be replaced one by one, but a minority
+// never becomes a majority by waiting.
 import type { NodeId } from '@halley/model'
 
 export interface Electorate {
   readonly nodes: readonly NodeId[]
-  /** The node's database is a copy, or has replaced another. It may have lost a pledge, or the news that the groups exist. */
+  /**
+   * The node's database is a copy, or has replaced another. It may have lost a pledge, or the news
+   * that the groups exist.
+   */
   readonly mayHaveForgotten: boolean
 }
 

@@ -1,4 +1,5 @@
-// A group's epoch counts its forced recoveries (`halley recover`). Its lowest bits are random, to order two recoveries that do not know of each other.
+// A group's epoch counts its forced recoveries (`halley recover`). Its lowest bits are random, to
+// order two recoveries that do not know of each other.
 
 const RANDOM_DIGITS = 4
 

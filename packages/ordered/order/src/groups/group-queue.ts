@@ -1,4 +1,5 @@
-// A queue of group numbers without duplicates. It is filled and emptied many times a second, and a Set would rebuild its table each time.
+// A queue of group numbers without duplicates. It is filled and emptied many times a second, and a
+// Set would rebuild its table each time.
 export class GroupQueue {
   readonly #has: boolean[] = []
   readonly #groups: number[] = []
@@ -9,7 +10,10 @@ export class GroupQueue {
     this.#has[group] = true
   }
 
-  /** Removes the groups that are in the queue now, in order, each after `visit` has returned. Those that are added meanwhile stay. */
+  /**
+   * Removes the groups that are in the queue now, in order, each after `visit` has returned. Those
+   * that are added meanwhile stay.
+   */
   drain(visit: (group: number) => void): void {
     const groups = this.#groups
     const count = groups.length

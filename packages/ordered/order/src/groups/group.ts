@@ -1,6 +1,6 @@
-// This node's member of one Raft group. While the node is the leader, the member also runs the group's service, which serves
-// objects, and its reconfiguration, which changes the members. After a start, the messages of elections pass through a check for a
-// rolled-back disk (probation.ts).
+// This node's member of one Raft group. While the node is the leader, the member also runs the
+// group's service, which serves objects, and its reconfiguration, which changes the members. After
+// a start, the messages of elections pass through a check for a rolled-back disk (probation.ts).
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Pair } from '../disk/journal.ts'
 import { groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
@@ -61,9 +61,14 @@ export class Group {
         readonly reconfiguration: Reconfiguration
       }
     | undefined
-  /** The check for a rolled-back disk. It lasts from the start until this member first hears from a leader. */
+  /**
+   * The check for a rolled-back disk. It lasts from the start until this member first hears from a
+   * leader.
+   */
   #probation: Probation | undefined
-  /** Vote requests and votes that wait for the verdict of `#probation`: the latest of each sender. */
+  /**
+   * Vote requests and votes that wait for the verdict of `#probation`: the latest of each sender.
+   */
   readonly #ballots = new Map<
     string,
     readonly [from: MemberId, message: MessageOf<'vote' | 'voted'>]
@@ -169,7 +174,10 @@ export class Group {
     this.service?.tick()
   }
 
-  /** Called for each heartbeat. The group quiesces (beats rarely) if neither its service nor its reconfiguration has anything to do. */
+  /**
+   * Called for each heartbeat. The group quiesces (beats rarely) if neither its service nor its
+   * reconfiguration has anything to do.
+   */
   beat(): void {
     const { clocks, options, log } = this.#init
     this.#times.electionMs = electionMsOf(clocks, options, log.configuration.members)
@@ -178,7 +186,10 @@ export class Group {
     this.reconfiguration?.beat()
   }
 
-  /** Sends what the inputs so far have led to. The rooms may begin events in their flush, so the leader flushes again after them. */
+  /**
+   * Sends what the inputs so far have led to. The rooms may begin events in their flush, so the
+   * leader flushes again after them.
+   */
   flush(): void {
     this.reconfiguration?.poke()
     do this.raft.leader?.flush()
@@ -206,7 +217,8 @@ export class Group {
       hasRequests: (): boolean => service.outbox.pending.hasRequests,
       send: (to, message) => this.#send(to, message)
     })
-    // A leader with a damaged state leaves the group, and is invited again as a newcomer. The only member cannot.
+    // A leader with a damaged state leaves the group, and is invited again as a newcomer. The only
+    // member cannot.
     const tryRetire = (): boolean => reconfiguration.retire()
     const service = new Service({
       ...this.#init,
@@ -214,11 +226,13 @@ export class Group {
       damaged: tryRetire,
       refused: (code) => reconfiguration.yieldFor(code)
     })
-    // Damaged values are not copied to a follower. It gets SUSPECT instead if another member may have the value, and LOST if none can.
+    // Damaged values are not copied to a follower. It gets SUSPECT instead if another member may
+    // have the value, and LOST if none can.
     leader.inspect = (member, pairs) => {
       if (!pairs.some(([, value]) => isLocalDamage(value))) return pairs
       const marker = tryRetire() ? SUSPECT : LOST
-      // The follower waits for a leader with an undamaged state, unless this leader needs its vote to remove itself.
+      // The follower waits for a leader with an undamaged state, unless this leader needs its vote
+      // to remove itself.
       if (marker === SUSPECT && !reconfiguration.needsToRetire(member)) return undefined
       return pairs.map(([key, value]): Pair => [key, isLocalDamage(value) ? marker : value])
     }

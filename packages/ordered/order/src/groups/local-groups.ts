@@ -1,5 +1,6 @@
-// Manages this node's members, from their creation to their removal from the disk. A member is a node's part in one Raft group. A recovery
-// epoch counts a group's forced recoveries. "Remains" are a group's data at a node that no longer has a member in it.
+// Manages this node's members, from their creation to their removal from the disk. A member is a
+// node's part in one Raft group. A recovery epoch counts a group's forced recoveries. "Remains" are
+// a group's data at a node that no longer has a member in it.
 //
 //   nothing ──creation, invitation──► member ──dismissed──► purged ──► nothing
 //                                      │ ▲
@@ -7,8 +8,8 @@
 //      a restored backup               ▼ │
 //                                    remains ──an invitation, or the group serves──► purged
 //
-// A group comes into being only when the cluster creates its groups, or by a recovery. An invitation creates an empty member, which has no
-// vote until the leader gives it one.
+// A group comes into being only when the cluster creates its groups, or by a recovery. An
+// invitation creates an empty member, which has no vote until the leader gives it one.
 import { LruMap, type Millis, type NodeId, StorageShares, sha256, under } from '@halley/model'
 import { type Change, type Disk, Journal } from '../disk/journal.ts'
 import {
@@ -41,7 +42,10 @@ export interface LocalGroupsInit extends SharedParts {
   readonly disk: Disk
   /** Differs from call to call and from start to start, and no other node can guess it. */
   readonly unique: () => string
-  /** Asks other nodes about a group in which this node hears from no leader. `stray` names this node's member, if it has one. */
+  /**
+   * Asks other nodes about a group in which this node hears from no leader. `stray` names this
+   * node's member, if it has one.
+   */
   readonly seek: (group: number, stray: GroupMessageOf<'find'>['stray']) => void
   /** @param unreadable why an intact entry of the log cannot be read, if that is the damage */
   readonly damaged: (group: number, unreadable: string | undefined) => void
@@ -65,7 +69,8 @@ type Place =
   | { readonly is: 'changing'; readonly epoch: number }
 
 /**
- * The messages that concern this node's member of a group. A Raft message or an invitation from an earlier epoch gets `found`, which names the later one.
+ * The messages that concern this node's member of a group. A Raft message or an invitation from an
+ * earlier epoch gets `found`, which names the later one.
  *
  *   raft ──► vacant     if this node lacks the addressed member
  *   invite ──► joined   a leader adds a member here. With `dismiss` it removes one
@@ -90,10 +95,16 @@ function recordsOf(groupSet: GroupSet): Change[] {
 export class LocalGroups {
   readonly journal: Journal
   readonly #init: LocalGroupsInit
-  /** The bytes that each visitor has added. All groups share it and `#usage`, the cached bounds of their storage, because limits count them together. */
+  /**
+   * The bytes that each visitor has added. All groups share it and `#usage`, the cached bounds of
+   * their storage, because limits count them together.
+   */
   readonly #visitors = new StorageShares()
   readonly #places = new Map<number, Place>()
-  /** Groups that need every heartbeat, as of their last flush. The others cost nothing between their own rare ones. */
+  /**
+   * Groups that need every heartbeat, as of their last flush. The others cost nothing between their
+   * own rare ones.
+   */
   readonly #awake = new Set<number>()
   /** The deadline of each group, as of its last flush. */
   readonly #dueAt: Millis[] = []
@@ -105,9 +116,15 @@ export class LocalGroups {
   readonly #queued = new Set<number>()
   /** Groups that the next `flush` visits. */
   readonly #touched = new GroupQueue()
-  /** Groups whose leaders were flushed while the disk was busy. Their new entries are sent when the disk takes its next batch. */
+  /**
+   * Groups whose leaders were flushed while the disk was busy. Their new entries are sent when the
+   * disk takes its next batch.
+   */
   readonly #behindWrite = new GroupQueue()
-  /** The latest epoch that this node has begun in each group. A purge does not erase it, so a repeated `recover` begins none twice. */
+  /**
+   * The latest epoch that this node has begun in each group. A purge does not erase it, so a
+   * repeated `recover` begins none twice.
+   */
   readonly #recovered = new Map<number, number>()
   #groupSet: GroupSet | undefined
   #assignment: Assignment | undefined
@@ -172,18 +189,25 @@ export class LocalGroups {
     return this.#places.get(index)?.epoch
   }
 
-  /** The node's member in a group. If a peer names a later `epoch`, the group was recovered without this member, which then resigns. */
+  /**
+   * The node's member in a group. If a peer names a later `epoch`, the group was recovered without
+   * this member, which then resigns.
+   */
   groupAt(index: number, epoch: number): Group | undefined {
     if (epoch > (this.#places.get(index)?.epoch ?? epoch)) this.#resign(index)
     return this.groupOf(index)
   }
 
-  /** Creates all groups, with this node as their only member. Nobody hears of them before they are durable. */
+  /**
+   * Creates all groups, with this node as their only member. Nobody hears of them before they are
+   * durable.
+   */
   create(): void {
     if (this.#groupSet !== undefined || this.#isCreating) return
     // A node that has left may stop at any moment, and take the only members with it.
     if (this.#init.placement.hasLeft(this.#init.self)) return
-    // The group set's record is there but damaged. New groups would overwrite the logs of the old ones, which `halley restore` can still read.
+    // The group set's record is there but damaged. New groups would overwrite the logs of the old
+    // ones, which `halley restore` can still read.
     if (this.#init.disk.read(GROUP_SET_KEY) !== undefined) return
     this.#isCreating = true
     const groupSet = { id: this.#nonce(), groups: this.#init.options.orderedGroups }
@@ -201,15 +225,18 @@ export class LocalGroups {
       this.journal.write(records)
       return this.#open(groupSet)
     }
-    // The stored record is damaged, so this node's members may belong to an earlier group set. They are removed, or they would lead groups of their own
-    // under the new set's id.
+    // The stored record is damaged, so this node's members may belong to an earlier group set. They
+    // are removed, or they would lead groups of their own under the new set's id.
     this.#isCreating = true
     this.journal.after(this.journal.write([...records, ...withoutMembers(disk)]), () =>
       this.#open(groupSet)
     )
   }
 
-  /** Runs the elections, timers and heartbeats that are due. Returns whether it was time for a heartbeat. */
+  /**
+   * Runs the elections, timers and heartbeats that are due. Returns whether it was time for a
+   * heartbeat.
+   */
   tick(): boolean {
     const { now, options } = this.#init
     if (now() < this.deadline) return false
@@ -294,7 +321,8 @@ export class LocalGroups {
   receive(from: NodeId, message: MemberMessage): void {
     const { group: index, epoch } = message
     if (message.type === 'recover') return this.#recover(from, index, epoch)
-    // `joined` is this node's member, if it has one. `group` is the same, but only if the message is of its epoch.
+    // `joined` is this node's member, if it has one. `group` is the same, but only if the message
+    // is of its epoch.
     const joined = this.groupAt(index, epoch)
     const place = this.#places.get(index)
     const group = epoch === place?.epoch ? joined : undefined
@@ -364,8 +392,9 @@ export class LocalGroups {
   }
 
   /**
-   * Begins a new epoch from all that this node has of the group, committed or not. Revisions jump far ahead: members that are gone may have
-   * handed out later ones than this node knows, and a fencing token must not be issued twice.
+   * Begins a new epoch from all that this node has of the group, committed or not. Revisions jump
+   * far ahead: members that are gone may have handed out later ones than this node knows, and a
+   * fencing token must not be issued twice.
    */
   #recover(from: NodeId, index: number, epoch: number): void {
     const place = this.#places.get(index)
@@ -373,7 +402,8 @@ export class LocalGroups {
     if (place?.is === 'changing' || epoch <= (place?.epoch ?? 0) || raft?.leaderId !== undefined)
       return
     if (epoch <= (this.#recovered.get(index) ?? 0)) return
-    // Another node chose this one for its log. If that log is gone, the message is out of date, and recovering from nothing would wipe the group.
+    // Another node chose this one for its log. If that log is gone, the message is out of date, and
+    // recovering from nothing would wipe the group.
     if (from !== this.#init.self && (statusOf(place)?.last.index ?? 0) === 0) return
     this.#recovered.set(index, epoch)
     this.#resign(index)
@@ -386,7 +416,8 @@ export class LocalGroups {
         this.journal.write(
           log.entry(at).changes.map(([key, value]): Change => [keys.state + key, value])
         )
-      // The index jumps by 2^32. In case this node's log is far behind or empty, it is also at least 2^15 for each second since 1970.
+      // The index jumps by 2^32. In case this node's log is far behind or empty, it is also at
+      // least 2^15 for each second since 1970.
       const first = Math.max(last.index + 2 ** 32, Math.floor(this.#init.wall() / 1_000) * 2 ** 15)
       this.#storeFirstMember(index, epoch, last.term + 1, first)
       this.#reload(index, epoch)
@@ -417,7 +448,8 @@ export class LocalGroups {
       return void this.#places.set(index, { is: 'member', epoch, group, leaderlessBeats: 0 })
     this.#places.set(index, { is: 'remains', epoch, log, leaderlessBeats: 0 })
     if (member === undefined) return
-    // If the log is intact but unreadable here, the member stays on the disk, so that a release that can read the log continues with it.
+    // If the log is intact but unreadable here, the member stays on the disk, so that a release
+    // that can read the log continues with it.
     if (log?.unreadable === undefined) this.journal.write([[keys.member, MEMBER.encode({ epoch })]])
     counts.add('seatsLost')
     damaged(index, log?.unreadable)
@@ -453,7 +485,10 @@ export class LocalGroups {
     })
   }
 
-  /** The values of a key in the other groups. Many groups are too slow to read for each write, so their values may be a heartbeat old. */
+  /**
+   * The values of a key in the other groups. Many groups are too slow to read for each write, so
+   * their values may be a heartbeat old.
+   */
   #elsewhere(index: number, key: string): Uint8Array[] {
     const { now, options } = this.#init
     const hasFewGroups = this.#places.size <= FEW_GROUPS
@@ -534,7 +569,10 @@ export class LocalGroups {
     this.journal.after(this.journal.write(changes), () => this.#purgeRest(index, epoch))
   }
 
-  /** Asks other nodes about a group without a leader, with backoff. Only by asking does a member learn that it was removed while it was away. */
+  /**
+   * Asks other nodes about a group without a leader, with backoff. Only by asking does a member
+   * learn that it was removed while it was away.
+   */
   #seekIfLeaderless(index: number, place: Place & { leaderlessBeats: number }): void {
     const raft = this.groupOf(index)?.raft
     const beats = raft?.leaderId === undefined ? place.leaderlessBeats + 1 : 0

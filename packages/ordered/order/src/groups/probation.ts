@@ -1,9 +1,11 @@
-// Keeps a Raft member that has just started from electing a leader that lacks committed entries, in case its disk was rolled back.
-// This is unrelated to the probation of new nodes on an open network.
+// Keeps a Raft member that has just started from electing a leader that lacks committed entries, in
+// case its disk was rolled back. This is unrelated to the probation of new nodes on an open
+// network.
 //
-// Raft's rule compares a candidate's log with the voter's own. That is enough only if the voter remembers what it has acknowledged. A node
-// notices a restored folder and gives up its membership, but nothing on a disk shows that the whole disk is a snapshot. So until it hears
-// from a leader, a member also compares candidates, itself included, with the logs of all other members that answer.
+// Raft's rule compares a candidate's log with the voter's own. That is enough only if the voter
+// remembers what it has acknowledged. A node notices a restored folder and gives up its membership,
+// but nothing on a disk shows that the whole disk is a snapshot. So until it hears from a leader, a
+// member also compares candidates, itself included, with the logs of all other members that answer.
 //
 // Each of these waits is short, since the members that have the entries may be gone for good.
 import type { Millis, NodeId } from '@halley/model'
@@ -29,7 +31,10 @@ export class Probation {
     if (this.others.includes(node)) this.#logs.set(node, { last, at: now })
   }
 
-  /** Whether this member may help to elect a candidate with this log. Undefined while it waits for answers. */
+  /**
+   * Whether this member may help to elect a candidate with this log. Undefined while it waits for
+   * answers.
+   */
   admits(candidate: Position, now: Millis): boolean | undefined {
     const { heartbeatMs, electionMs } = this.#times
     this.#since ??= now

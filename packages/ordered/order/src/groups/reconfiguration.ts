@@ -1,20 +1,26 @@
-// Changes the members of a Raft group, for one term of its leader. The assignment says who they should be: N nodes of the preference
-// list of the group's name (assignment.ts). The log says who they are. A node goes through these stages ("joined" means that it has created
-// its local state for the group):
+// Changes the members of a Raft group, for one term of its leader. The assignment says who they
+// should be: N nodes of the preference list of the group's name (assignment.ts). The log says who
+// they are. A node goes through these stages ("joined" means that it has created its local state
+// for the group):
 //
 //   wanted ──invite──► joined ──snapshot, log──► caught up ──joint consensus──► voter ──no longer wanted──► removed ──► dismissed
 //
-// A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy. A node that does not answer is passed
-// over until it does. Once the members are right, the first of them gets the leadership, unless it is slow, or has handed over to
-// a member with higher limits.
+// A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy.
+// A node that does not answer is passed over until it does. Once the members are right, the first
+// of them gets the leadership, unless it is slow, or has handed over to a member with higher
+// limits.
 //
-// No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced. A node that
-// merely stops is treated like one that leaves, until the leader excuses it (stopping.ts).
+// No voluntary step lowers the number of failures that the group survives: a node that leaves keeps
+// its vote until it is replaced. A node that merely stops is treated like one that leaves, until
+// the leader excuses it (stopping.ts).
 //
 //   forming   a group that was just created or recovered, and serves no requests yet
-//   strict    a node whose resource limits (allowances) are lower in some respect than those of most nodes of the list
-//   misfit    a node whose settings differ from those of most nodes, so that its N cannot be trusted
-//   stalled   a node whose disk hangs, or whose sandbox does not answer. It keeps its vote, but leads only if no other can
+//   strict    a node whose resource limits (allowances) are lower in some respect than those of
+//             most nodes of the list
+//   misfit    a node whose settings differ from those of most nodes, so that its N cannot be
+//             trusted
+//   stalled   a node whose disk hangs, or whose sandbox does not answer. It keeps its vote, but
+//             leads only if no other can
 //   lost      a member whose state is gone, as its node reports with `vacant`
 
 import type { StalledPart } from '@halley/model'
@@ -43,7 +49,10 @@ export interface ReconfigurationInit extends GroupParts {
   /** Tells the node this one's allowances, unless it knows them. It responds if its own differ. */
   readonly inform: (node: NodeId) => void
   readonly assignment: Assignment
-  /** Whether HTTP requests of workflows are in flight. A new leader would repeat them, or break off their streams. */
+  /**
+   * Whether HTTP requests of workflows are in flight. A new leader would repeat them, or break off
+   * their streams.
+   */
   readonly hasRequests: () => boolean
   readonly send: (to: NodeId, message: GroupMessageBody) => void
 }
@@ -61,16 +70,25 @@ interface Newcomer {
 const INVITATION_MS = 1_000
 const LONGEST_INVITATION_MS = 10_000
 
-/** The leadership moves only after the group has been stable for this long. Otherwise unsteady links would keep it moving. */
+/**
+ * The leadership moves only after the group has been stable for this long. Otherwise unsteady links
+ * would keep it moving.
+ */
 const STABLE_MS = 3_000
 
-/** A new leader trusts the assignment after this many heartbeats: the first renews the preference lists, and the next two compare them. */
+/**
+ * A new leader trusts the assignment after this many heartbeats: the first renews the preference
+ * lists, and the next two compare them.
+ */
 const FRESH_BEATS = 3
 
 export class Reconfiguration {
   readonly #init: ReconfigurationInit
   readonly #newcomers = new Map<NodeId, Newcomer>()
-  /** A late `dismiss` must not hit a member that has become a voter again, so this leader takes none of these back. */
+  /**
+   * A late `dismiss` must not hit a member that has become a voter again, so this leader takes none
+   * of these back.
+   */
   readonly #dismissed = new Set<MemberId>()
   /** The members' nodes that are stopping, and when each last said so. */
   readonly #stopping = new Map<NodeId, { readonly at: Millis; readonly isExcused: boolean }>()
@@ -79,9 +97,15 @@ export class Reconfiguration {
   /** The group's part of the last assignment that this leader has trusted. */
   #assigned: readonly NodeId[] | undefined
   #beats = 0
-  /** The commit index at the last heartbeat, and at the one before. A member that has the log up to the latter is current. */
+  /**
+   * The commit index at the last heartbeat, and at the one before. A member that has the log up to
+   * the latter is current.
+   */
   #commits: [number, number]
-  /** A move of the leadership waits from this time. A review resets it if the members are not right yet, or if no move is wanted. */
+  /**
+   * A move of the leadership waits from this time. A review resets it if the members are not right
+   * yet, or if no move is wanted.
+   */
   #calmSince: Millis
   #isRetiring = false
   #isContent = false
@@ -118,7 +142,8 @@ export class Reconfiguration {
       if (!leader.isHandingOver) this.#transferLeadership()
       return
     }
-    // A handover would wait for the disk. So would this member's vote, and the others need a majority without it.
+    // A handover would wait for the disk. So would this member's vote, and the others need a
+    // majority without it.
     const canVote = (member: MemberId): boolean =>
       this.#answers(member) && this.#stallOf(member) !== 'disk'
     if (isMajority(leader.members, canVote)) leader.resign(this.#others.filter(canVote))
@@ -128,7 +153,10 @@ export class Reconfiguration {
     return this.#init.placement.stallOf?.(nodeOf(member))
   }
 
-  /** Something has happened in the group. A change that is in progress does not wait for the next heartbeat. */
+  /**
+   * Something has happened in the group. A change that is in progress does not wait for the next
+   * heartbeat.
+   */
   poke(): void {
     const { members, followers } = this.#init.leader
     // The leader is no follower, so with this many, some follower is not among the voters.
@@ -156,7 +184,8 @@ export class Reconfiguration {
     const newcomer = this.#newcomers.get(nodeOf(member))
     if (this.#dismissed.has(member) || leader.followers.get(member)?.isLost)
       return this.#dismiss(member)
-    // If the node has another member by now, it reports the first one as vacant, and is invited again.
+    // If the node has another member by now, it reports the first one as vacant, and is invited
+    // again.
     if (newcomer === undefined || newcomer.member !== undefined) return
     newcomer.member = member
     leader.add(member)
@@ -167,7 +196,10 @@ export class Reconfiguration {
     if (follower !== undefined) follower.isLost = true
   }
 
-  /** A member reports that it hears from no leader. It is dismissed unless it belongs to the group or is being invited. */
+  /**
+   * A member reports that it hears from no leader. It is dismissed unless it belongs to the group
+   * or is being invited.
+   */
   stray(member: MemberId): void {
     const { leader, member: own } = this.#init
     const isInvited = this.#newcomers.has(nodeOf(member)) && !this.#dismissed.has(member)
@@ -175,7 +207,10 @@ export class Reconfiguration {
     if (!this.#isNeededAsWitness(member)) this.#dismiss(member)
   }
 
-  /** The node is about to stop. A voter is excused if the group keeps a majority without it, or cannot replace it. */
+  /**
+   * The node is about to stop. A voter is excused if the group keeps a majority without it, or
+   * cannot replace it.
+   */
   stopping(node: NodeId): void {
     const { leader, self, now, send } = this.#init
     const newcomer = this.#newcomers.get(node)
@@ -219,7 +254,10 @@ export class Reconfiguration {
     return this.#init.placement.hasLeft(node) || this.#stopping.get(node)?.isExcused === false
   }
 
-  /** This member's state is damaged. It leaves the group, and is invited again as a newcomer. Returns false if it is the only one. */
+  /**
+   * This member's state is damaged. It leaves the group, and is invited again as a newcomer.
+   * Returns false if it is the only one.
+   */
   retire(): boolean {
     if (this.#others.length === 0) return false
     if (!this.#isRetiring) this.#init.counts.add('seatsLost')
@@ -227,7 +265,10 @@ export class Reconfiguration {
     return true
   }
 
-  /** An event has failed with this code. Hands over if a voter's node allows more than this one. Returns whether it does. */
+  /**
+   * An event has failed with this code. Hands over if a voter's node allows more than this one.
+   * Returns whether it does.
+   */
   yieldFor(code: string): boolean {
     const { leader, allowances } = this.#init
     const lead = (member: MemberId): number => allowances.lead(nodeOf(member), code)
@@ -241,7 +282,10 @@ export class Reconfiguration {
     return successor !== undefined
   }
 
-  /** Whether the other voters lack a majority without this follower, before or after the leader's removal. */
+  /**
+   * Whether the other voters lack a majority without this follower, before or after the leader's
+   * removal.
+   */
   needsToRetire(follower: MemberId): boolean {
     const { members } = this.#init.leader
     const helps = (member: MemberId): boolean =>
@@ -269,13 +313,17 @@ export class Reconfiguration {
     })
   }
 
-  /** Compares the voters with the wanted members, and takes the next step: invite, dismiss, change the voters, or hand over the leadership. */
+  /**
+   * Compares the voters with the wanted members, and takes the next step: invite, dismiss, change
+   * the voters, or hand over the leadership.
+   */
   #review(): void {
     const { leader, counts, now, placement, assignment, group } = this.#init
     this.#isContent = false
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
     const { voters, isForming } = leader.members
-    // The creator of a group has nobody to hand it to yet, so even a misfit invites the first members.
+    // The creator of a group has nobody to hand it to yet, so even a misfit invites the first
+    // members.
     const needsFirstMembers = isForming && voters.length === 1 && this.#init.options.quorum.n > 1
     if (placement.isMisfit() && !this.#isRetiring && !needsFirstMembers)
       return this.#passOnAsMisfit()
@@ -296,21 +344,26 @@ export class Reconfiguration {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
     }
-    // The other members have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can.
+    // The other members have no majority without this member, and it cannot give a newcomer an
+    // intact snapshot. Another leader can.
     else if (this.#isRetiring) this.#transferLeadership()
     this.#calmSince = now()
     leader.unquiesce()
   }
 
-  /** A node that has just become the leader may have stale preference lists. Acting on them would undo what the last leader has done. */
+  /**
+   * A node that has just become the leader may have stale preference lists. Acting on them would
+   * undo what the last leader has done.
+   */
   get #trustsAssignment(): boolean {
     return this.#beats >= FRESH_BEATS && this.#init.assignment.isSteady
   }
 
   /**
-   * The preference list in the order in which its nodes are wanted: the assigned nodes first, and slow nodes last.
-   * Until the assignment is known, the voters keep their places. Nor does a voter make way for a node that is not yet likely to stay (`hasProved`): two
-   * such nodes that leave would take the group's majority with them.
+   * The preference list in the order in which its nodes are wanted: the assigned nodes first, and
+   * slow nodes last. Until the assignment is known, the voters keep their places. Nor does a voter
+   * make way for a node that is not yet likely to stay (`hasProved`): two such nodes that leave
+   * would take the group's majority with them.
    */
   #ranked(list: readonly NodeId[]): NodeId[] {
     const { leader, placement, options } = this.#init
@@ -320,7 +373,8 @@ export class Reconfiguration {
       ((leader.members.isForming === true || placement.hasProved(node)) && !this.#isSlow(node))
     const assigned = this.#assigned ?? voters
     const first = assigned.every(isWelcome) ? assigned : [...assigned.filter(isWelcome), ...voters]
-    // One of these may be from outside the preference list (assignment.ts). Any further one that is not on the list is dropped.
+    // One of these may be from outside the preference list (assignment.ts). Any further one that is
+    // not on the list is dropped.
     const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
     const listed = first.filter((node) => node === outsider || list.includes(node))
     const welcome = [...new Set([...listed, ...list.filter(isWelcome)])]
@@ -329,8 +383,9 @@ export class Reconfiguration {
   }
 
   /**
-   * If the first N nodes that answer are all strict (allowances.ts), the next one that is not becomes the leader. It replaces a node of its own zone.
-   * Absent nodes stay ahead of it, so that they are still invited.
+   * If the first N nodes that answer are all strict (allowances.ts), the next one that is not
+   * becomes the leader. It replaces a node of its own zone. Absent nodes stay ahead of it, so that
+   * they are still invited.
    */
   #notAllStrict(nodes: readonly NodeId[], list: readonly NodeId[]): readonly NodeId[] {
     const { allowances, placement, options } = this.#init
@@ -356,7 +411,10 @@ export class Reconfiguration {
     return this.#isPassedOver(node)
   }
 
-  /** Whether the node's invitation is no longer awaited. A stop does not wait for nodes that are down. */
+  /**
+   * Whether the node's invitation is no longer awaited. A stop does not wait for nodes that are
+   * down.
+   */
   #isPassedOver(node: NodeId): boolean {
     const { placement, now } = this.#init
     const { invitedAt = now(), hasDeclined = false } = this.#newcomers.get(node) ?? {}
@@ -364,7 +422,10 @@ export class Reconfiguration {
     return hasDeclined || now() - invitedAt >= INVITATION_MS
   }
 
-  /** Keeps only the first nodes of each machine: no more than the group can lose at once, but at least one. */
+  /**
+   * Keeps only the first nodes of each machine: no more than the group can lose at once, but at
+   * least one.
+   */
   #onSeveralMachines(nodes: readonly NodeId[]): NodeId[] {
     const { placement, options } = this.#init
     const most = Math.max(1, failuresSurvived(options.quorum.n))
@@ -375,8 +436,8 @@ export class Reconfiguration {
 
   /**
    * The members that should vote. Undefined stands for a node that was invited a moment ago.
-   * They are chosen in this order: the first nodes of the list that answer, silent voters that are expected back, other voters, and leaving voters that
-   * are still needed.
+   * They are chosen in this order: the first nodes of the list that answer, silent voters that are
+   * expected back, other voters, and leaving voters that are still needed.
    */
   #wanted(list: readonly NodeId[]): (MemberId | undefined)[] {
     const { leader, options } = this.#init
@@ -405,8 +466,10 @@ export class Reconfiguration {
     const isSuccessorMissing = [...invited].some(
       (node) => !staying.some((member) => member && nodeOf(member) === node)
     )
-    // Voters whose nodes have left fill the group up to `size`. While an invited successor is missing, that is the present size. If the ring has no successor
-    // at all, it is the smallest size that survives as many failures, such as 3 for 4, and a removed node that is down is of no use.
+    // Voters whose nodes have left fill the group up to `size`. While an invited successor is
+    // missing, that is the present size. If the ring has no successor at all, it is the smallest
+    // size that survives as many failures, such as 3 for 4, and a removed node that is down is of
+    // no use.
     const size = isSuccessorMissing ? intact.length : 2 * failuresSurvived(intact.length) + 1
     const needed = leaving
       .filter(
@@ -421,7 +484,9 @@ export class Reconfiguration {
     return this.#silence(member) < (placement === 'ring' ? ringReplaceAfterMs : replaceAfterMs)
   }
 
-  /** The newcomer's member, `undefined` while it is awaited, or nothing if the node is passed over. */
+  /**
+   * The newcomer's member, `undefined` while it is awaited, or nothing if the node is passed over.
+   */
   #invite(node: NodeId): (MemberId | undefined)[] {
     const { leader, now, send } = this.#init
     const newcomer = this.#newcomers.get(node) ?? { invitedAt: now(), nextInvitationAt: 0 }
@@ -454,8 +519,8 @@ export class Reconfiguration {
   }
 
   /**
-   * On an open network, a voter that has missed a change believes a new voter only if a witness names it (witnesses.ts). Should the leader be lost,
-   * the former member may be the only one.
+   * On an open network, a voter that has missed a change believes a new voter only if a witness
+   * names it (witnesses.ts). Should the leader be lost, the former member may be the only one.
    */
   #isNeededAsWitness(former: MemberId): boolean {
     const { leader, mayExport } = this.#init
@@ -471,8 +536,9 @@ export class Reconfiguration {
   }
 
   /**
-   * Lets a new group begin to serve. It needs a second voter for that (unless N is 1), or it would acknowledge writes with a single copy. After a
-   * recovery one voter is enough, because an operator has asked for it.
+   * Lets a new group begin to serve. It needs a second voter for that (unless N is 1), or it would
+   * acknowledge writes with a single copy. After a recovery one voter is enough, because an
+   * operator has asked for it.
    */
   #finishForming(): void {
     const { leader, options, epoch } = this.#init
@@ -481,8 +547,9 @@ export class Reconfiguration {
   }
 
   /**
-   * This node's N is not the cluster's, so another leader has to decide on the members. The voters get the leadership in turn, because the others
-   * may be misfits too. All may be, so each lets the group serve for a while first.
+   * This node's N is not the cluster's, so another leader has to decide on the members. The voters
+   * get the leadership in turn, because the others may be misfits too. All may be, so each lets the
+   * group serve for a while first.
    */
   #passOnAsMisfit(): void {
     const { leader, member: own, predecessor, now } = this.#init
@@ -498,7 +565,10 @@ export class Reconfiguration {
     if (successor !== undefined) this.#init.leader.handOver(successor)
   }
 
-  /** Hands the leadership to the first wanted member once the group has been stable for a while. That spreads the leaders over the nodes. */
+  /**
+   * Hands the leadership to the first wanted member once the group has been stable for a while.
+   * That spreads the leaders over the nodes.
+   */
   #spread(first: MemberId): void {
     const { leader, member: own, predecessor, allowances, now } = this.#init
     if (!this.#trustsAssignment) return

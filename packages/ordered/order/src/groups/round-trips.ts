@@ -1,10 +1,13 @@
-// Adapts a Raft group to slow links: which nodes are too slow, and how long the election timeout has to be.
-// The round-trip times come from the node's latest measurements of its peers' clocks.
+// Adapts a Raft group to slow links: which nodes are too slow, and how long the election timeout
+// has to be. The round-trip times come from the node's latest measurements of its peers' clocks.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
 import type { RaftTimes } from '../raft/leader.ts'
 import { type MemberId, type Members, nodeOf, reachedByMajority } from '../raft/members.ts'
 
-/** An election timeout grows at most to this multiple, because a pause of this node looks like a slow link. */
+/**
+ * An election timeout grows at most to this multiple, because a pause of this node looks like a
+ * slow link.
+ */
 const LONGEST_ELECTION = 5
 
 /** A slow node is measured again this often. */
@@ -23,14 +26,18 @@ export function isSlow(clocks: ClusterClocks, { electionMs }: RaftTimes, node: N
   return isLate
 }
 
-/** The election timeout of a member: long enough for two round trips to a majority, or each election would end before its votes arrive. */
+/**
+ * The election timeout of a member: long enough for two round trips to a majority, or each election
+ * would end before its votes arrive.
+ */
 export function electionMsOf(
   clocks: ClusterClocks,
   { electionMs }: RaftTimes,
   members: Members
 ): Millis {
   if (members.voters.length === 0) return electionMs
-  // `reachedByMajority` finds the highest value, so negated times give the shortest round trip within which a majority answers.
+  // `reachedByMajority` finds the highest value, so negated times give the shortest round trip
+  // within which a majority answers.
   const speed = (member: MemberId): number => -roundTripTo(clocks, nodeOf(member))
   const needed = -2 * reachedByMajority(members, speed)
   return Math.min(Math.max(electionMs, needed), LONGEST_ELECTION * electionMs)

@@ -4,7 +4,8 @@
 //   member ◄── excused ─── leader     the others have a majority without it, or no node can replace it. It keeps its vote, as for a restart
 //   member ◄── dismiss ─── leader     otherwise, once another node has taken its place
 //
-// The leader decides (reconfiguration.ts), because two members that stop together would each count on the other.
+// The leader decides (reconfiguration.ts), because two members that stop together would each count
+// on the other.
 import { HANDOVER_AT_MOST_MS, type Millis, type NodeId } from '@halley/model'
 import type { Send } from '../group-messages.ts'
 import { isMajority, isVoter, nodeOf } from '../raft/members.ts'
@@ -79,7 +80,8 @@ export class Stopping {
     const isSpare = (node: NodeId): boolean => !voters.includes(node) && !placement.isDown?.(node)
     if (this.#listOf(group)?.some(isSpare) === false) return false
     if (this.#leaderOf(group) !== undefined) return true
-    // A voter waits for an election as long as a request would. A former member waits briefly for its dismissal, which a witness does not get.
+    // A voter waits for an election as long as a request would. A former member waits briefly for
+    // its dismissal, which a witness does not get.
     return (
       groups.leaderlessMs(group) <
       (isVoter(members, raft.id) ? options.requestTimeoutMs : options.electionMs)

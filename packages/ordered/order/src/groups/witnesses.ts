@@ -1,14 +1,18 @@
-// Decides which nodes may speak for a Raft group on an open network. Raft believes every sender, so any node could otherwise pose as a leader.
-// It could then overwrite the members' logs, and answer the nodes of clients.
+// Decides which nodes may speak for a Raft group on an open network. Raft believes every sender, so
+// any node could otherwise pose as a leader. It could then overwrite the members' logs, and answer
+// the nodes of clients.
 //
-// A member believes its group's voters, and while it hears a leader nobody else. All other cases are decided by the witnesses: the other nodes of the
-// group's preference list that have a member. A node is believed if at least as many witnesses name it, as a voter or the leader, as do not.
+// A member believes its group's voters, and while it hears a leader nobody else. All other cases
+// are decided by the witnesses: the other nodes of the group's preference list that have a member.
+// A node is believed if at least as many witnesses name it, as a voter or the leader, as do not.
 //
-// A witness without a leader may be a former member, so it objects only for as long as an election takes. But while any node has a member, some witness
-// has to name the sender, since a real leader has followers. A message that arrives before the verdict is dropped, and its sender retries.
+// A witness without a leader may be a former member, so it objects only for as long as an election
+// takes. But while any node has a member, some witness has to name the sender, since a real leader
+// has followers. A message that arrives before the verdict is dropped, and its sender retries.
 //
-// If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
-// For ten minutes after this node has first learned of the groups, it takes any node for a possible creator (../order.ts).
+// If no witness has a member, the group is new, or all its members are down. Then only its creator
+// is believed, or a node on its preference list. For ten minutes after this node has first learned
+// of the groups, it takes any node for a possible creator (../order.ts).
 import { LruMap, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
@@ -20,7 +24,10 @@ export interface WitnessesInit extends Pick<NodeParts, 'self' | 'now'> {
   readonly placement: Pick<NodeParts['placement'], 'list'>
   /** This node's member of the group, if it has one. */
   readonly memberOf: (group: number) => Raft | undefined
-  /** Whether the node may have created the groups, and so be their only member, however far it is from them. */
+  /**
+   * Whether the node may have created the groups, and so be their only member, however far it is
+   * from them.
+   */
   readonly mayBeCreator: (node: NodeId) => boolean
   /** Asks the node for its status in the group. */
   readonly ask: (node: NodeId, group: number) => void
@@ -29,7 +36,10 @@ export interface WitnessesInit extends Pick<NodeParts, 'self' | 'now'> {
 interface Witness {
   readonly firstAskedAt: Millis
   askedAt: Millis
-  /** The witness's answer, once it has come. `named`: its voters and its leader. `objects`: it counts against the nodes that it does not name. */
+  /**
+   * The witness's answer, once it has come. `named`: its voters and its leader. `objects`: it
+   * counts against the nodes that it does not name.
+   */
   word?: {
     readonly named: readonly NodeId[]
     readonly isMember: boolean
@@ -44,7 +54,10 @@ interface Inquiry {
   readonly witnesses: Map<NodeId, Witness>
 }
 
-/** An inquiry is forgotten when nobody has needed it for this long. Senders repeat their messages sooner. */
+/**
+ * An inquiry is forgotten when nobody has needed it for this long. Senders repeat their messages
+ * sooner.
+ */
 const INQUIRY_MS = 30_000
 
 /** Nodes that are believed in one group: more than any has members. */
@@ -55,11 +68,17 @@ const SENDERS = 4_096
 
 export class Witnesses {
   readonly #init: WitnessesInit
-  /** By group: the nodes that have passed the witnesses' verdict, or that a believed leader has named (`led`), and until when that counts. */
+  /**
+   * By group: the nodes that have passed the witnesses' verdict, or that a believed leader has
+   * named (`led`), and until when that counts.
+   */
   readonly #believed = new Map<number, LruMap<NodeId, Millis>>()
   /** By group and node: when the node last passed the verdict in `wasMember`. */
   readonly #namedAt = new LruMap<string, Millis>(SENDERS)
-  /** By group, the least recently used first: its preference list, once that is found, and what the witnesses on it have said. */
+  /**
+   * By group, the least recently used first: its preference list, once that is found, and what the
+   * witnesses on it have said.
+   */
   readonly #inquiries = new Map<number, Inquiry>()
 
   constructor(init: WitnessesInit) {
@@ -71,7 +90,8 @@ export class Witnesses {
     const member = memberOf(group)
     if (member !== undefined) {
       const { leaderId, leader, log } = member
-      // The log now says who the members are. A former one, such as the group's creator, must not be believed again when the leader is lost.
+      // The log now says who the members are. A former one, such as the group's creator, must not
+      // be believed again when the leader is lost.
       if (leaderId !== undefined) this.#believed.delete(group)
       if (leaderId !== undefined && nodeOf(leaderId) === node) return true
       const members = leader?.followers.keys() ?? allVoters(log.configuration.members)
@@ -86,7 +106,10 @@ export class Witnesses {
     return true
   }
 
-  /** Whether the node is a member of the group, or lately was. Unlike `believes`, this takes no distant node's word for a group whose members are all down. */
+  /**
+   * Whether the node is a member of the group, or lately was. Unlike `believes`, this takes no
+   * distant node's word for a group whose members are all down.
+   */
   wasMember(group: number, node: NodeId): boolean {
     const { memberOf, now } = this.#init
     if (memberOf(group)?.leaderId !== undefined) return this.believes(group, node)
@@ -100,7 +123,10 @@ export class Witnesses {
     return true
   }
 
-  /** A node that is believed has said that it leads the group. Nodes that are no longer its members are no longer believed. */
+  /**
+   * A node that is believed has said that it leads the group. Nodes that are no longer its members
+   * are no longer believed.
+   */
   led(group: number, leader: NodeId, status: GroupStatus): void {
     const believed = new LruMap<NodeId, Millis>(BELIEVED)
     for (const node of [leader, ...namedIn(status)])
@@ -120,7 +146,10 @@ export class Witnesses {
     witness.word = { named: isMember ? namedIn(status) : [], isMember, objects }
   }
 
-  /** The witnesses' verdict, by the rule in the header. It is false while answers are awaited, unless enough witnesses for a majority name the node. */
+  /**
+   * The witnesses' verdict, by the rule in the header. It is false while answers are awaited,
+   * unless enough witnesses for a majority name the node.
+   */
   #isNamed(group: number, node: NodeId): boolean {
     const { self, options, now, memberOf, mayBeCreator } = this.#init
     const inquiry = this.#inquiryInto(group)

@@ -1,19 +1,29 @@
-// Paces the background work on indexes (backfills, and the removal of dropped indexes) in all groups that a node leads. One step runs at a time.
-// The next waits until that step is committed, and then as long again. So the work takes at most half of the time, and slows down under load.
+// Paces the background work on indexes (backfills, and the removal of dropped indexes) in all
+// groups that a node leads. One step runs at a time. The next waits until that step is committed,
+// and then as long again. So the work takes at most half of the time, and slows down under load.
 import type { Millis } from '@halley/model'
 
-/** Takes one step. If it has appended an entry, it calls `committed` afterwards, unless its term ends. */
+/**
+ * Takes one step. If it has appended an entry, it calls `committed` afterwards, unless its term
+ * ends.
+ */
 export type Job = (committed: () => void) => 'appended' | 'later' | 'done'
 
 const SHORTEST_PAUSE_MS = 2
 
-/** How long other jobs wait for a step that is not committed, and how long all wait when none can continue. */
+/**
+ * How long other jobs wait for a step that is not committed, and how long all wait when none can
+ * continue.
+ */
 const PATIENCE_MS = 500
 
 export class Background {
   readonly #now: () => Millis
   readonly #jobs = new Set<Job>()
-  /** Jobs whose last step is not committed. One whose term has ended is asked again after a while, and then says that it is done. */
+  /**
+   * Jobs whose last step is not committed. One whose term has ended is asked again after a while,
+   * and then says that it is done.
+   */
   readonly #waiting = new Map<Job, Millis>()
   #nextAt: Millis = 0
 

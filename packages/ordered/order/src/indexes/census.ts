@@ -1,9 +1,10 @@
-// The census of one index in one group: counts its instances by the version of their class and by the types of their keys.
-// The node that runs a query learns from it whether some instance has fields that the query's code does not know, or a value of the wrong type.
+// The census of one index in one group: counts its instances by the version of their class and by
+// the types of their keys. The node that runs a query learns from it whether some instance has
+// fields that the query's code does not know, or a value of the wrong type.
 //
-// The log entry that changes an instance also changes the counts. Instances that are older than the census
-// are counted by the scan that builds the index (group-indexes.ts). A stored index may be ahead of its
-// census, which then begins again.
+// The log entry that changes an instance also changes the counts. Instances that are older than the
+// census are counted by the scan that builds the index (group-indexes.ts). A stored index may be
+// ahead of its census, which then begins again.
 
 import { INDEX_TYPES, type IndexType, type KeyTypes } from '@halley/class-model'
 import { type ClassVersion, parseStub, type Sibling, textKey, under } from '@halley/model'
@@ -12,8 +13,8 @@ import type { View } from '../objects/view.ts'
 import { CENSUS, CENSUS_COUNT, CENSUS_HEAD, type CensusHead, COUNTS, INDEX_KEYS } from './format.ts'
 
 /**
- * What is counted together: `VERSION HASH TYPES`. The types are a character for each field of the key, which is the type's position in
- * INDEX_TYPES, or `-` for null.
+ * What is counted together: `VERSION HASH TYPES`. The types are a character for each field of the
+ * key, which is the type's position in INDEX_TYPES, or `-` for null.
  */
 type Kind = string
 
@@ -73,7 +74,8 @@ export class Census {
   }
 
   /**
-   * Continues the stored census, unless that is damaged or was not kept. Returns the changes for the leader's first entry.
+   * Continues the stored census, unless that is damaged or was not kept. Returns the changes for
+   * the leader's first entry.
    * @param lastTerm the term of the last leader that has kept the index
    */
   resume(view: View, lastTerm: number): Change[] {
@@ -94,7 +96,10 @@ export class Census {
     return [this.#start + CENSUS, CENSUS_HEAD.encode(this.#head)]
   }
 
-  /** Adds to a count, and adds the change to `changes`. Returns whether the first instance of the kind has come, or the last has gone. */
+  /**
+   * Adds to a count, and adds the change to `changes`. Returns whether the first instance of the
+   * kind has come, or the last has gone.
+   */
   add(changes: Change[], kind: Kind | undefined, instances: number): boolean {
     if (kind === undefined) return false
     const former = this.#counts.get(kind) ?? 0

@@ -1,5 +1,6 @@
-// Keeps the keys of unique indexes unique, for one term of a group's leader. An event that gives its instance a new key needs a claim (a lock on the
-// key) before it may commit. The leader announces the claim by noting it in memory, and then asks all groups who has or claims the key.
+// Keeps the keys of unique indexes unique, for one term of a group's leader. An event that gives
+// its instance a new key needs a claim (a lock on the key) before it may commit. The leader
+// announces the claim by noting it in memory, and then asks all groups who has or claims the key.
 //
 //   announced ──► ask ──► an instance has the key ─────► UNIQUE_TAKEN
 //       ▲          ├────► nobody has or claims it ─────► commit. The claim ends when the entry is in the log
@@ -7,17 +8,23 @@
 //       │          └────► a lower group claims it ─────► withdrawn: ask until no group claims it
 //       └────────────────────────────────────────────────────┘
 //
-// Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never withdraws, so one rival gets through.
-// Nothing is stored: a claim ends with its term, and so does its event.
+// Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never
+// withdraws, so one rival gets through. Nothing is stored: a claim ends with its term, and so does
+// its event.
 //
-// Why two events cannot both commit a key: the event that announced later has asked the other event's group, and a confirmed leader has responded. If
-// that leader made the earlier claim, it still had the claim or its index entry. If it is a later leader, it has committed an entry of its own term, so
-// the earlier event is either in its log, or can never commit. The argument needs these safeguards:
+// Why two events cannot both commit a key: the event that announced later has asked the other
+// event's group, and a confirmed leader has responded. If that leader made the earlier claim, it
+// still had the claim or its index entry. If it is a later leader, it has committed an entry of its
+// own term, so the earlier event is either in its log, or can never commit. The argument needs
+// these safeguards:
 //
-// - A response waits until the last change of the index is committed, because an entry that takes or gives up the key may never be.
-// - A leader removes an expired instance before it calls the key free, because the next leader's clock may be behind.
+// - A response waits until the last change of the index is committed, because an entry that takes
+//   or gives up the key may never be.
+// - A leader removes an expired instance before it calls the key free, because the next leader's
+//   clock may be behind.
 // - A group counts as not ready until its log says that the index is built and unique.
-// - A node reads the catalog before it runs an unknown version with a unique index, so that the event's own leader knows the index.
+// - A node reads the catalog before it runs an unknown version with a unique index, so that the
+//   event's own leader knows the index.
 // - Responses come from the index and pass no mailbox, so two events cannot wait for each other.
 import { type Cancel, CountMap, Deadlines, type Failure, type Millis } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
@@ -75,11 +82,15 @@ export class Claims {
     return this.#announced.has(id + key)
   }
 
-  /** `decided` is called in a later step. The event may then commit, unless the claim has a `failure`. `release` has to follow. */
+  /**
+   * `decided` is called in a later step. The event may then commit, unless the claim has a
+   * `failure`. `release` has to follow.
+   */
   make(indexes: readonly NewKeys[], decided: () => void): Claim {
     const names = new Set(namesOf(indexes))
     const claim: Claim = { indexes, names, isAnnounced: false, retries: 0, obstacle: SILENT }
-    // A claim that finds others waiting does not announce itself yet. Otherwise new claims could keep the lowest group from ever winning.
+    // A claim that finds others waiting does not announce itself yet. Otherwise new claims could
+    // keep the lowest group from ever winning.
     if (!names.values().some((name) => this.#wanted.of(name) > 0)) this.#announce(claim)
     for (const name of names) this.#wanted.add(name, 1)
     // The client's node must still be waiting when the claim is given up.
@@ -119,7 +130,10 @@ export class Claims {
     }
   }
 
-  /** Decides, asks again or backs off, once all answers say that no instance has the keys. `isAnnounced` has not changed since the question. */
+  /**
+   * Decides, asks again or backs off, once all answers say that no instance has the keys.
+   * `isAnnounced` has not changed since the question.
+   */
   #judge(claim: Claim, answers: readonly (IndexAnswer | Failure)[]): void {
     const { group } = this.#init
     const obstacle = answers.map(obstacleIn).find((found) => found !== undefined)
@@ -168,7 +182,10 @@ function namesOf(indexes: readonly NewKeys[]): string[] {
   return indexes.flatMap(({ id, keys }) => keys.map((key) => id + key))
 }
 
-/** The caller may be any visitor, so a refusal names neither the other instance nor the key, which the method may have computed. */
+/**
+ * The caller may be any visitor, so a refusal names neither the other instance nor the key, which
+ * the method may have computed.
+ */
 function refusalIn(answer: IndexAnswer | Failure, { name, fields }: NewKeys): Failure | undefined {
   const details = { index: name }
   if ('code' in answer) {
@@ -188,7 +205,9 @@ function obstacleIn(answer: IndexAnswer | Failure): string | undefined {
   return answer.rival === undefined ? undefined : CONTESTED
 }
 
-/** The failure is BUSY whatever the obstacle, because clients, rooms and the outbox all retry that. */
+/**
+ * The failure is BUSY whatever the obstacle, because clients, rooms and the outbox all retry that.
+ */
 function undecided({ indexes, obstacle }: Claim): Failure {
   const names = indexes.map(({ name }) => name).join(', ')
   const message = `nothing was changed, because the unique key (${names}) could not be checked in time: ${obstacle}`

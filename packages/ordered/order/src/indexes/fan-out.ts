@@ -1,7 +1,9 @@
-// Asks all Raft groups a question about an index, and merges the answers. Each node that is known to lead some groups gets one request.
-// A group for which that node cannot answer is asked separately, so that the router looks for its leader.
-// If any group does not answer, the question fails. Only a question for the status leaves out the groups that refuse this node.
-// A watch is a long poll that compares stamps. A group's stamp is a number that changes whenever its part of the index does, and 0 stands for unknown.
+// Asks all Raft groups a question about an index, and merges the answers. Each node that is known
+// to lead some groups gets one request. A group for which that node cannot answer is asked
+// separately, so that the router looks for its leader. If any group does not answer, the question
+// fails. Only a question for the status leaves out the groups that refuse this node. A watch is a
+// long poll that compares stamps. A group's stamp is a number that changes whenever its part of the
+// index does, and 0 stands for unknown.
 import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
@@ -29,7 +31,10 @@ export function askAllGroups(
       ? Array.from({ length: count }, (_, at) => question.stamps[at] ?? 0)
       : []
   let hasChanged = false
-  /** The requests in flight that will be answered at once, unlike the long polls of a watch. A watch that has seen a change waits only for these. */
+  /**
+   * The requests in flight that will be answered at once, unlike the long polls of a watch. A watch
+   * that has seen a change waits only for these.
+   */
   let urgent = 0
 
   const end = (answer: IndexAnswer | Outcome): void => {
@@ -48,8 +53,9 @@ export function askAllGroups(
     })
   }
 
-  // Asks the leader of the first group about all of them. It then asks again about the groups for which that node could not answer (`missed`), and those
-  // that a count has not finished (`rest`). The first of the latter continues after the position `resume`.
+  // Asks the leader of the first group about all of them. It then asks again about the groups for
+  // which that node could not answer (`missed`), and those that a count has not finished (`rest`).
+  // The first of the latter continues after the position `resume`.
   const ask = (groups: readonly number[], resume?: string): void => {
     const own =
       question.op === 'watch'
@@ -71,7 +77,8 @@ export function askAllGroups(
         }
         if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
         const isAsked = (group: number): boolean => groups.includes(group)
-        // A follow-up request must cover fewer groups or entries, so that a faulty node cannot cause an endless loop.
+        // A follow-up request must cover fewer groups or entries, so that a faulty node cannot
+        // cause an endless loop.
         const isProgress =
           outcome.rest.length < groups.length || (outcome.resume ?? '') > (resume ?? '')
         if (

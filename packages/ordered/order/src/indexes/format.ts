@@ -1,14 +1,17 @@
-// How indexes are stored in a Raft group's state, and the messages that query them. Each build of an index gets a new key prefix, its slot, so that the
-// entries of an earlier build can be removed meanwhile.
+// How indexes are stored in a Raft group's state, and the messages that query them. Each build of
+// an index gets a new key prefix, its slot, so that the entries of an earlier build can be removed
+// meanwhile.
 //
 //   X slot              the head: what is indexed, and how far the build is
-//   Y slot b            how far the census is, which counts the instances by kind: by their version and the types of their keys (census.ts)
+//   Y slot b            how far the census is, which counts the instances by kind: by their version
+//                       and the types of their keys (census.ts)
 //   Y slot c kind       the number of such instances
 //   Y slot e position   an entry (ordered/class-model/src/indexes/entries.ts)
 //   Y slot f id         why the index cannot hold this instance
 //   Y slot t            the totals of entries and failures
 //
-// Each constant is a codec: `struct` writes its fields in order, `flagged` begins with a bit for each optional one, and `merged` joins two into one object.
+// Each constant is a codec: `struct` writes its fields in order, `flagged` begins with a bit for
+// each optional one, and `merged` joins two into one object.
 import {
   ENTRY_VALUE_BYTES,
   INDEX_LIMITS,
@@ -48,7 +51,10 @@ import {
 export const INDEX_KEYS = { head: 'X', content: 'Y' } as const
 export const [CENSUS, COUNTS, ENTRIES, FAILURES, TOTALS] = ['b', 'c', 'e', 'f', 't']
 
-/** The indexes that the node's copy of the catalog asks for. It is replaced as a whole when the catalog changes. */
+/**
+ * The indexes that the node's copy of the catalog asks for. It is replaced as a whole when the
+ * catalog changes.
+ */
 export interface IndexCatalog {
   readonly revision: number
   /** By their ids. */
@@ -58,7 +64,10 @@ export interface IndexCatalog {
 export interface WantedIndex {
   readonly className: string
   readonly definition: IndexDefinition
-  /** The versions of the class that declare the index, with its name and types in each. Only their calls fail if it cannot hold an instance. */
+  /**
+   * The versions of the class that declare the index, with its name and types in each. Only their
+   * calls fail if it cannot hold an instance.
+   */
   readonly declared: ReadonlyMap<
     number,
     { readonly name: string; readonly types: IndexDefinition['types'] }
@@ -76,7 +85,10 @@ export const HEAD = stored(
     id: ID,
     className: text(KEY_BYTES),
     definition: DEFINITION,
-    /** The revision of a catalog that has the index. A leader with an earlier one leaves the index alone. */
+    /**
+     * The revision of a catalog that has the index. A leader with an earlier one leaves the index
+     * alone.
+     */
     revision: whole(),
     /** The epoch and the term of the last leader that has maintained the index. */
     epoch: whole(),
@@ -135,7 +147,10 @@ const SPAN = struct({ after: BOUND, before: BOUND, reverse: DEFAULT_FALSE })
 
 export const GROUPS = list(GROUP, 2 * MAX_GROUPS)
 
-/** For a watch: each group's stamp, a number that changes whenever the group's part of the index does. */
+/**
+ * For a watch: each group's stamp, a number that changes whenever the group's part of the index
+ * does.
+ */
 const STAMPS = list(whole(), MAX_GROUPS)
 
 /** What a node asks all groups about one index. */
@@ -145,15 +160,24 @@ const INDEX_QUESTION = merged(
     page: struct({ span: SPAN, limit: whole(1, INDEX_LIMITS.page) }),
     count: struct({ span: SPAN }),
     status: struct({}),
-    /** A long poll. It is answered when the stamp of a group is not the one in this list, by the group's number, or after some seconds. */
+    /**
+     * A long poll. It is answered when the stamp of a group is not the one in this list, by the
+     * group's number, or after some seconds.
+     */
     watch: struct({ stamps: STAMPS }),
-    /** Asks who has or claims these keys of a unique index, for a claim in `group` (claims.ts). The answer's `count` is 0 unless a key is taken. */
+    /**
+     * Asks who has or claims these keys of a unique index, for a claim in `group` (claims.ts). The
+     * answer's `count` is 0 unless a key is taken.
+     */
     rivals: struct({ keys: list(BOUND, INDEX_LIMITS.entries), group: GROUP })
   })
 )
 
 export type AnyIndexQuestion = TypeOf<typeof INDEX_QUESTION> & {
-  /** Also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
+  /**
+   * Also asks for the census. A count then leaves out the entries with other types, and `unindexed`
+   * includes their instances.
+   */
   readonly types?: KeyTypes | undefined
   /** The parts of a page's span that are wanted, in its direction. Without them, all of it is. */
   readonly spans?: readonly Span[] | undefined
@@ -164,14 +188,20 @@ export type RivalsQuestion = Extract<AnyIndexQuestion, { readonly op: 'rivals' }
 
 export type IndexQuestion = Exclude<AnyIndexQuestion, RivalsQuestion>
 
-/** Says that a member is in a term, or asks whether it is. `nonce` is the beginning of the member's id, without its node. */
+/**
+ * Says that a member is in a term, or asks whether it is. `nonce` is the beginning of the member's
+ * id, without its node.
+ */
 const TERM_CHECK = struct({ group: GROUP, epoch: COUNTER, term: COUNTER, nonce: ID })
 
 export type TermCheck = TypeOf<typeof TERM_CHECK>
 
 export const TERM_CHECKS = list(TERM_CHECK, 2 * MAX_GROUPS)
 
-/** Asks a node about several groups, which it is thought to lead. It is routed by the first. A watch has only their stamps, in turn. */
+/**
+ * Asks a node about several groups, which it is thought to lead. It is routed by the first. A watch
+ * has only their stamps, in turn.
+ */
 export const INDEX_REQUEST = merged(
   struct({
     groups: checked(
@@ -179,7 +209,10 @@ export const INDEX_REQUEST = merged(
       (groups) => groups.length > 0 && new Set(groups).size === groups.length,
       'the groups are wrong'
     ),
-    /** The terms in which the asking node's own members of these groups were, after the query had begun. */
+    /**
+     * The terms in which the asking node's own members of these groups were, after the query had
+     * begun.
+     */
     terms: TERM_CHECKS
   }),
   flagged({
@@ -199,7 +232,9 @@ export type IndexRequest = { readonly kind: 'index' } & TypeOf<typeof INDEX_REQU
 export const NAMED_VERSIONS = 1_000
 
 const SUMS = struct({
-  /** How many of the groups have built the index. A page or a count means nothing unless all have. */
+  /**
+   * How many of the groups have built the index. A page or a count means nothing unless all have.
+   */
   ready: whole(0, MAX_GROUPS),
   count: COUNTER,
   unindexed: COUNTER,
@@ -217,13 +252,19 @@ const SUMS = struct({
 const FINDINGS = flagged({
   /** Why a build does not continue. */
   stalled: optional(text(REASON_CHARACTERS)),
-  /** The versions that the instances have, if the request has `types` and all these groups have counted them. */
+  /**
+   * The versions that the instances have, if the request has `types` and all these groups have
+   * counted them.
+   */
   versions: optional(list(struct({ version: whole(), hash: SHA_256 }), NAMED_VERSIONS)),
   /** The lowest group that claims one of the keys, apart from the one that asks for rivals. */
   rival: optional(GROUP),
   /** The range has further entries. */
   hasMore: BOOLEAN,
-  /** For a page: the first entries, in its direction. For a status: some ids of instances that are not indexed, with the reasons. */
+  /**
+   * For a page: the first entries, in its direction. For a status: some ids of instances that are
+   * not indexed, with the reasons.
+   */
   entries: list(pair(BOUND, view(ENTRY_VALUE_BYTES)), INDEX_LIMITS.page)
 })
 

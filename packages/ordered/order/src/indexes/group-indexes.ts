@@ -1,16 +1,21 @@
-// Maintains the indexes of one group's instances, for one term of its leader (docs/internals/ordered.md). The log entry that changes an instance also
-// changes its index entries, whatever the cause: a call, an import, a deletion or the end of a lifetime.
+// Maintains the indexes of one group's instances, for one term of its leader
+// (docs/internals/ordered.md). The log entry that changes an instance also changes its index
+// entries, whatever the cause: a call, an import, a deletion or the end of a lifetime.
 //
 //   the catalog asks for it ──► building ──all instances are read──► ready
 //                                  └──────────► dropped ◄──────────────┘    then swept
 //
-// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after changes that
-// bypassed it, a recovery, or damage. If the catalog still has it, it is then built again.
+// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after
+// changes that bypassed it, a recovery, or damage. If the catalog still has it, it is then built
+// again.
 //
-// Each build of an index has a slot, whose name is the prefix of its keys (format.ts). Its stored head has the definition, the state, the revision of a
-// catalog that has the index, and the cursor: the id up to which the build has read. The census counts instances by kind: their version and key types.
+// Each build of an index has a slot, whose name is the prefix of its keys (format.ts). Its stored
+// head has the definition, the state, the revision of a catalog that has the index, and the cursor:
+// the id up to which the build has read. The census counts instances by kind: their version and key
+// types.
 //
-// `store.seal()` appends the log entry in which calls are being batched, so that the view has their objects. That runs `update`, which may drop a slot.
+// `store.seal()` appends the log entry in which calls are being batched, so that the view has their
+// objects. That runs `update`, which may drop a slot.
 
 import {
   expiryOfEntry,
@@ -85,14 +90,17 @@ export interface Slot {
   totals: IndexTotals
   readonly indexer: Indexer
   /**
-   * Counts the instances by version (census.ts). It is never ahead of the build, and ends with it, unless the
-   * stored index was ahead.
+   * Counts the instances by version (census.ts). It is never ahead of the build, and ends with it,
+   * unless the stored index was ahead.
    */
   readonly census: Census
   /** The index of the last log entry that may have changed it. */
   stamp: number
   stalled?: string | undefined
-  /** Cache of the entries of the last two states. A call's new state is indexed twice, and is then the former state of the next call. */
+  /**
+   * Cache of the entries of the last two states. A call's new state is indexed twice, and is then
+   * the former state of the next call.
+   */
   readonly recent: [Sibling, Indexed][]
   /** Cache of the first entries of recent spans (`page`). `isWhole`: the span has no others. */
   readonly pages: LruMap<
@@ -101,11 +109,17 @@ export interface Slot {
   >
 }
 
-/** What a draft (a new version of an object that is not in the log yet) does to the indexes, if they can take it. */
+/**
+ * What a draft (a new version of an object that is not in the log yet) does to the indexes, if they
+ * can take it.
+ */
 interface Checked {
   /** In bytes. */
   readonly growth: number
-  /** The keys that it adds to unique indexes. The write has to claim them first, which asks all groups (claims.ts). */
+  /**
+   * The keys that it adds to unique indexes. The write has to claim them first, which asks all
+   * groups (claims.ts).
+   */
   readonly newKeys: readonly NewKeys[]
   /** The most that it adds to an entry of the log. */
   readonly size?: EntrySize
@@ -113,10 +127,16 @@ interface Checked {
 
 const UNCHANGED: Checked = { growth: 0, newKeys: [] }
 
-/** The keys that a write may change besides entries: the totals of the index, and two counts of its census. */
+/**
+ * The keys that a write may change besides entries: the totals of the index, and two counts of its
+ * census.
+ */
 const COUNTS_CHANGED = 3
 
-/** What one step reads at most, when an index is built or a dropped one is removed. It takes a few milliseconds. */
+/**
+ * What one step reads at most, when an index is built or a dropped one is removed. It takes a few
+ * milliseconds.
+ */
 const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
 
 const CACHED = { pages: 4, entries: 8 }
@@ -132,7 +152,10 @@ export class GroupIndexes {
   readonly #byClass = new Map<string, readonly Slot[]>()
   /** The names of the slots that wait to be swept. */
   readonly #dropped = new Set<string>()
-  /** The catalog that `follow` has applied. A drop clears it, so that the next `follow` builds the index again. */
+  /**
+   * The catalog that `follow` has applied. A drop clears it, so that the next `follow` builds the
+   * index again.
+   */
   #catalog: IndexCatalog | undefined
   #isWorking = false
   #isOver = false
@@ -176,7 +199,10 @@ export class GroupIndexes {
       yield [key.slice(start.length), value]
   }
 
-  /** Like a scan of the entries. The first few are cached until the index changes, because most groups give a page no more than those. */
+  /**
+   * Like a scan of the entries. The first few are cached until the index changes, because most
+   * groups give a page no more than those.
+   */
   *page(slot: Slot, span: Span): Iterable<Pair> {
     const name = `${span.reverse} ${span.after.length} ${span.after}${span.before}`
     const known = slot.pages.get(name)
@@ -204,7 +230,10 @@ export class GroupIndexes {
     }
   }
 
-  /** The key of an expired instance is free only once the instance is removed, because the next leader's clock may be behind. */
+  /**
+   * The key of an expired instance is free only once the instance is removed, because the next
+   * leader's clock may be behind.
+   */
   #removeIfExpired({ head, totals }: Slot, entry: Pair): boolean {
     const { store } = this.#init
     if (totals.expiring === 0 || (expiryOfEntry(entry[1]) ?? Infinity) > store.time) return false
@@ -250,7 +279,10 @@ export class GroupIndexes {
     this.#work()
   }
 
-  /** Keeps an index that the new catalog still has. A change of `unique` does not affect the entries, so it needs no new build. */
+  /**
+   * Keeps an index that the new catalog still has. A change of `unique` does not affect the
+   * entries, so it needs no new build.
+   */
   #keep(slot: Slot, definition: Head['definition'], revision: number): void {
     slot.head = { ...slot.head, revision }
     if (definition.unique === slot.head.definition.unique) return
@@ -267,15 +299,20 @@ export class GroupIndexes {
     if (this.#byId.get(slot.head.id) === slot) this.#init.store.append([this.#drop(slot)])
   }
 
-  /** Rebuilds the indexes of an object's class, because an import replaces the damaged object, and its old entries cannot be derived. */
+  /**
+   * Rebuilds the indexes of an object's class, because an import replaces the damaged object, and
+   * its old entries cannot be derived.
+   */
   replacing(key: Key): void {
     for (const slot of this.#slotsOf(key)) this.rebuild(slot)
   }
 
   /**
    * What a draft does to the indexes, or why they cannot take it.
-   * Only a change by the instance's own code is refused, and only if the indexes could hold the instance before. Otherwise an index could keep an
-   * instance from being imported, upgraded or repaired. A call that upgrades the instance may be refused, because the sweep upgrades it anyway.
+   * Only a change by the instance's own code is refused, and only if the indexes could hold the
+   * instance before. Otherwise an index could keep an instance from being imported, upgraded or
+   * repaired. A call that upgrades the instance may be refused, because the sweep upgrades it
+   * anyway.
    *
    * @param upgradedState the state between an upgrade and the rest of its event
    */
@@ -319,13 +356,18 @@ export class GroupIndexes {
     return { growth, newKeys, size }
   }
 
-  /** Only the catalog has the name of an index, and this node's copy may be older than the index. */
+  /**
+   * Only the catalog has the name of an index, and this node's copy may be older than the index.
+   */
   #described({ head: { id, definition } }: Slot): Omit<NewKeys, 'keys'> {
     const declared = [...(this.#catalog?.indexes.get(id)?.declared.values() ?? [])]
     return { id, name: declared.at(-1)?.name ?? id, fields: definition.key }
   }
 
-  /** Adds the changes of the indexes to the log entry that changes this object. An index whose changes do not fit into the entry is built again. */
+  /**
+   * Adds the changes of the indexes to the log entry that changes this object. An index whose
+   * changes do not fit into the entry is built again.
+   */
   update(changes: Change[], { key, before, after }: Draft): void {
     let size: EntrySize | undefined
     for (const slot of this.#slotsOf(key)) {
@@ -387,7 +429,8 @@ export class GroupIndexes {
     this.#catalog = undefined
     slot.head = { ...slot.head, state: 'dropped' }
     this.#touch(slot)
-    // The definition is replaced by a tiny one, because even a full entry must have room for this change. Nobody reads it again.
+    // The definition is replaced by a tiny one, because even a full entry must have room for this
+    // change. Nobody reads it again.
     return headChange({ ...slot, head: { ...slot.head, definition: { key: ['-'] }, cursor: '' } })
   }
 
@@ -442,7 +485,10 @@ export class GroupIndexes {
     })
   }
 
-  /** Counts the next instances, and indexes those that the build has not passed. Returns false if there is no room for their entries. */
+  /**
+   * Counts the next instances, and indexes those that the build has not passed. Returns false if
+   * there is no room for their entries.
+   */
   #build(slot: Slot): boolean {
     const { store } = this.#init
     const { head, census } = slot
@@ -475,7 +521,10 @@ export class GroupIndexes {
     return true
   }
 
-  /** Removes the next keys of a dropped index. Its totals sort last, so its storage is released together with its last keys. */
+  /**
+   * Removes the next keys of a dropped index. Its totals sort last, so its storage is released
+   * together with its last keys.
+   */
   #sweep(name: string): void {
     const { store } = this.#init
     const start = INDEX_KEYS.content + name
@@ -493,9 +542,9 @@ export class GroupIndexes {
 }
 
 /**
- * Whether no leader after this term has changed the state. A leader that maintains indexes first writes its
- * term into their heads. So any change in a later term than the head's has bypassed the index, and left it
- * out of date.
+ * Whether no leader after this term has changed the state. A leader that maintains indexes first
+ * writes its term into their heads. So any change in a later term than the head's has bypassed the
+ * index, and left it out of date.
  */
 function isUnchangedSince(log: Log, term: number): boolean {
   for (let { index } = log.last; (log.termAt(index) as number) > term; index--)
@@ -565,7 +614,10 @@ function typeFailure(
   return undefined
 }
 
-/** Adds the changes from one set of entries to another. Returns the totals after them, or undefined if there are none. */
+/**
+ * Adds the changes from one set of entries to another. Returns the totals after them, or undefined
+ * if there are none.
+ */
 function difference(
   changes: Change[],
   { name }: Slot,

@@ -1,9 +1,13 @@
-// Answers a question about an index from the groups that one node leads, and merges the pages of several groups or nodes.
+// Answers a question about an index from the groups that one node leads, and merges the pages of
+// several groups or nodes.
 //
-// A slot is one build of an index in one group, and a position is the key of an entry in it. An answer's `ready` counts the groups whose build is complete:
-// a page or a count means nothing unless all are. `unindexed` counts the instances that the index cannot hold. If the request has the key's `types`, it
-// includes those with a value of another type, which the slot's census knows. An unfinished count names its remaining groups as `rest`, and may name a
-// position in the first of them as `resume`. A span is the positions between `after` and `before`; `spans` are the parts of it that a page wants.
+// A slot is one build of an index in one group, and a position is the key of an entry in it. An
+// answer's `ready` counts the groups whose build is complete: a page or a count means nothing
+// unless all are. `unindexed` counts the instances that the index cannot hold. If the request has
+// the key's `types`, it includes those with a value of another type, which the slot's census knows.
+// An unfinished count names its remaining groups as `rest`, and may name a position in the first of
+// them as `resume`. A span is the positions between `after` and `before`; `spans` are the parts of
+// it that a page wants.
 
 import { expiryOfEntry, isInSpan, type KeyTypes, mistypedField } from '@halley/class-model'
 import { type ClassVersion, type Span, unlessInvalid } from '@halley/model'
@@ -32,7 +36,10 @@ type Built = Source & { readonly slot: Slot }
 /** A page ends early at this size, so that it fits into the value that a query function gets. */
 const PAGE_BYTES = 512 * 1024
 
-/** A count lets other work run after this many entries, at the end of a group if that comes soon enough. */
+/**
+ * A count lets other work run after this many entries, at the end of a group if that comes soon
+ * enough.
+ */
 const COUNTED = { least: 4_000, most: 16_000 }
 
 /** Instances that a status names as not indexed. */
@@ -93,8 +100,9 @@ export function answerFrom(
 }
 
 /**
- * Answers the check for a unique key (claims.ts): whether an instance has the key, or another group claims it.
- * A group counts as ready only if it enforces the index itself. Otherwise it could take the key right after its answer.
+ * Answers the check for a unique key (claims.ts): whether an instance has the key, or another group
+ * claims it. A group counts as ready only if it enforces the index itself. Otherwise it could take
+ * the key right after its answer.
  */
 export function rivalsIn(
   sources: readonly Source[],
@@ -116,7 +124,10 @@ export function lowestRival(groups: readonly number[]): Pick<PartialAnswer, 'riv
   return groups.length === 0 ? {} : { rival: Math.min(...groups) }
 }
 
-/** The versions in all these lists, each once. Undefined if a list is missing, or if an answer cannot hold them. */
+/**
+ * The versions in all these lists, each once. Undefined if a list is missing, or if an answer
+ * cannot hold them.
+ */
 export function distinctVersions(
   lists: readonly (readonly ClassVersion[] | undefined)[]
 ): ClassVersion[] | undefined {
@@ -137,7 +148,10 @@ function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
     yield* indexes.scan(slot, FAILURES, EVERYTHING)
 }
 
-/** The entries in some parts of a span. A group has no entries in most parts, so the first entry beyond one part shows which others to skip. */
+/**
+ * The entries in some parts of a span. A group has no entries in most parts, so the first entry
+ * beyond one part shows which others to skip.
+ */
 function* entriesIn(
   { indexes, slot }: Built,
   whole: Span,
@@ -160,7 +174,10 @@ function* entriesIn(
   }
 }
 
-/** Leaves out the entries of expired instances, which stay in the index until a timer removes the instance. */
+/**
+ * Leaves out the entries of expired instances, which stay in the index until a timer removes the
+ * instance.
+ */
 function* liveEntries(source: Built, pairs: Iterable<Pair>, damaged: Set<Built>): Generator<Pair> {
   const { indexes, slot } = source
   if (slot.totals.entries === 0) return
@@ -172,7 +189,10 @@ function* liveEntries(source: Built, pairs: Iterable<Pair>, damaged: Set<Built>)
   }
 }
 
-/** Counts the entries in the span, group by group. The stored total serves for a whole index. A long count ends early, and names the `rest`. */
+/**
+ * Counts the entries in the span, group by group. The stored total serves for a whole index. A long
+ * count ends early, and names the `rest`.
+ */
 function counted(
   sources: readonly Built[],
   span: Span,
@@ -191,7 +211,8 @@ function counted(
     })
     const isMixed = types !== undefined && source.slot.census.mistyped(types) > 0
     const after = at === 0 ? resume : undefined
-    // The stored total cannot serve if the group is counted in part already, or has entries that may have expired or are of another type.
+    // The stored total cannot serve if the group is counted in part already, or has entries that
+    // may have expired or are of another type.
     if (isWhole && after === undefined && source.slot.totals.expiring === 0 && !isMixed)
       count += source.slot.totals.entries
     else if (read >= COUNTED.least) return unfinished()

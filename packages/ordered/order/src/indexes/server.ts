@@ -1,15 +1,19 @@
-// Answers the queries about indexes for all groups that this node leads. A query must see every change that was answered before it began.
+// Answers the queries about indexes for all groups that this node leads. A query must see every
+// change that was answered before it began.
 //
 //   request ──► the leaderships are confirmed ──► read and merge ──► until what was read is committed ──► answer
 //
-// So the node must first confirm that it still leads the groups. Raft does that with a round of heartbeats (section 6.4 of Ongaro's dissertation).
-// But any proof will do that a majority was in the leader's term after the query had begun, since no later leader can have been elected by then.
-// A request therefore names the terms of its sender's own members, which with three voters is enough. For the other groups, this node asks each voter's
-// node once. That wakes no quiescent group. Requests that arrive together share the round.
+// So the node must first confirm that it still leads the groups. Raft does that with a round of
+// heartbeats (section 6.4 of Ongaro's dissertation). But any proof will do that a majority was in
+// the leader's term after the query had begun, since no later leader can have been elected by then.
+// A request therefore names the terms of its sender's own members, which with three voters is
+// enough. For the other groups, this node asks each voter's node once. That wakes no quiescent
+// group. Requests that arrive together share the round.
 //
-// A request is routed by its first group, and gets NOT_HERE unless this node serves that one. Other groups that it does not serve are reported as `missed`.
-// A slot is one group's part of an index, and its stamp is the position of the last log entry that may have changed it. A watch is a long poll, which ends
-// when a stamp differs from the one in the request.
+// A request is routed by its first group, and gets NOT_HERE unless this node serves that one. Other
+// groups that it does not serve are reported as `missed`. A slot is one group's part of an index,
+// and its stamp is the position of the last log entry that may have changed it. A watch is a long
+// poll, which ends when a stamp differs from the one in the request.
 import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
@@ -112,7 +116,8 @@ export class IndexServer {
   }
 
   /**
-   * @param from the node that has sent the request, or passed it on. Terms count only for its own members
+   * @param from the node that has sent the request, or passed it on. Terms count only for its own
+   *   members
    * @param mayRead whether the asking node may read what the group stores
    */
   ask(
@@ -130,7 +135,8 @@ export class IndexServer {
       const { raft, service } = local?.groupOf(group) ?? {}
       if (!raft?.leader || !service?.servesIndex(request.question.id) || !mayRead(group)) continue
       const { epoch, term, nonce } = terms.get(group) ?? {}
-      // The sender's member, if it is in this leader's term. A member's id is its nonce and its node.
+      // The sender's member, if it is in this leader's term. A member's id is its nonce and its
+      // node.
       const sender =
         term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
       const isConfirmed = isMajority(
@@ -225,7 +231,8 @@ export class IndexServer {
   #endRound(number: number, { askers, open }: Round): void {
     this.#rounds.delete(number)
     this.#confirming -= askers.length
-    // A round of heartbeats will show whether another member leads the groups that were not confirmed.
+    // A round of heartbeats will show whether another member leads the groups that were not
+    // confirmed.
     for (const { leader } of open.values()) leader.unquiesce()
     for (const asker of askers) {
       asker.led = asker.led.filter(
@@ -260,7 +267,8 @@ export class IndexServer {
       rest: [],
       ...(question.op === 'rivals' ? rivalsIn(sources, question) : answerFrom(sources, request))
     }
-    // An unfinished count is answered at the next tick. If this node had asked itself, the rest would otherwise run without a break.
+    // An unfinished count is answered at the next tick. If this node had asked itself, the rest
+    // would otherwise run without a break.
     const reply: Asker['reply'] =
       result.rest.length === 0 ? asker.reply : () => this.#paused.push(() => asker.reply(result))
     // The answer waits only until the last change of the index is committed, not for later entries.
@@ -331,7 +339,10 @@ function missedBy({ request, led }: Asker): number[] {
   return request.groups.filter((group) => !served.has(group))
 }
 
-/** The stamp of each group's part of the index (format.ts), in the order of the request. It is 0 only for a group that this node no longer serves. */
+/**
+ * The stamp of each group's part of the index (format.ts), in the order of the request. It is 0
+ * only for a group that this node no longer serves.
+ */
 function stampsOf({ request, led }: Asker): number[] {
   const services = new Map(led.map(({ group, service }) => [group, service]))
   return request.groups.map((group) => {

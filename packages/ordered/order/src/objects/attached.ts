@@ -1,6 +1,7 @@
-// Stores the attachments of a group's objects: keyed values beside an object's state, such as its rows (model/attachments.ts).
-// They are stored under the id of the object's life (`born`), which lasts from its creation to its deletion, and not under its key. So deleting an
-// object only marks that life as garbage, whatever its size, and later log entries remove the attachments.
+// Stores the attachments of a group's objects: keyed values beside an object's state, such as its
+// rows (model/attachments.ts). They are stored under the id of the object's life (`born`), which
+// lasts from its creation to its deletion, and not under its key. So deleting an object only marks
+// that life as garbage, whatever its size, and later log entries remove the attachments.
 import {
   type AttachmentChange,
   type Attachments,
@@ -46,7 +47,10 @@ export function attachmentsIn(view: Readable, born: string): Attachments {
   }
 }
 
-/** The bytes of all tables of a life. Undefined if it has no attachments. Damaged totals count as 0, so that it can still be deleted. */
+/**
+ * The bytes of all tables of a life. Undefined if it has no attachments. Damaged totals count as 0,
+ * so that it can still be deleted.
+ */
 export function attachedBytes(view: View, born: string): number | undefined {
   let sum: number | undefined
   for (const [, bytes] of view.scan(under(KEYS.attached + lifeKey(born) + TOTALS_OF)))
@@ -61,7 +65,10 @@ export interface Attaching {
   readonly growth: number
 }
 
-/** What it takes to change the attachments of a life. A damaged value can be replaced. @throws Damaged if the totals are */
+/**
+ * What it takes to change the attachments of a life. A damaged value can be replaced.
+ * @throws Damaged if the totals are
+ */
 export function attach(view: View, born: string, attached: readonly AttachmentChange[]): Attaching {
   const start = KEYS.attached + lifeKey(born)
   const stored = attachmentsIn(view, born)

@@ -1,14 +1,17 @@
-// A consistent snapshot, which the API and the names here call a cut, is the state of all groups as of one moment, for exports and backups.
-// It is consistent because each message that its sender has sent is either still in the outbox or has taken effect, and no other message
-// has. The operator's node takes all groups through these steps together:
+// A consistent snapshot, which the API and the names here call a cut, is the state of all groups as
+// of one moment, for exports and backups. It is consistent because each message that its sender has
+// sent is either still in the outbox or has taken effect, and no other message has. The operator's
+// node takes all groups through these steps together:
 //
 //   paused   the group delivers no message, and records no answer to one
-//   marked   the moment of the snapshot. From now on, the entry that first changes a key also saves its former value
+//   marked   the moment of the snapshot. From now on, the entry that first changes a key also saves
+//            its former value
 //   kept     the group delivers again. The snapshot can be read until its lease ends
 //
-// An import has only the step `importing`, which is a pause: a message must not reach a receiver that is about to be replaced.
-// Before that, an import raises the group's revisions. It asks for that with the step `paused`, no lease, and the revision in hex as the id.
-// All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
+// An import has only the step `importing`, which is a pause: a message must not reach a receiver
+// that is about to be replaced. Before that, an import raises the group's revisions. It asks for
+// that with the step `paused`, no lease, and the revision in hex as the id. All of this is in the
+// log, so it survives a change of the leader, and a copy of the disk has it too.
 import { type Millis, type Span, under } from '@halley/model'
 import { addRemovals, type Change, type Pair } from '../disk/journal.ts'
 import { isLocalDamage, LOST, stored } from '../disk/layout.ts'
@@ -37,16 +40,24 @@ const PRESERVED = new Set<string>([
   ...Object.values(OUTBOX_KEYS)
 ])
 
-/** A former value is saved under `KEYS.saved + cut + key`, after one of these bytes. ABSENT: the key did not exist at the moment of the snapshot. */
+/**
+ * A former value is saved under `KEYS.saved + cut + key`, after one of these bytes. ABSENT: the key
+ * did not exist at the moment of the snapshot.
+ */
 const [PRESENT, ABSENT] = [0, 1]
 
 /** With more snapshots, the one whose lease ends first is given up. */
 const CUTS = 4
 
-/** The highest revision that an import may ask for. It leaves room below the highest counter that a context can hold. */
+/**
+ * The highest revision that an import may ask for. It leaves room below the highest counter that a
+ * context can hold.
+ */
 const HIGHEST_RAISE = 2 ** 48 - 2 ** 44
 
-/** What snapshots need of the group's store. It is an interface because store.ts imports this file. */
+/**
+ * What snapshots need of the group's store. It is an interface because store.ts imports this file.
+ */
 interface State {
   readonly view: Readable
   readonly age: Millis
@@ -58,7 +69,9 @@ export class ConsistentSnapshots {
   readonly #store: State
   readonly #afterCommit: (task: () => void) => void
   readonly #leases = new Map<string, Lease>()
-  /** Entries that may have ended a pause, and are not committed. The next leader may not have them. */
+  /**
+   * Entries that may have ended a pause, and are not committed. The next leader may not have them.
+   */
   #uncommitted = 0
   /** Spares each heartbeat a scan of the state. */
   #mayHaveSaved = true
@@ -84,11 +97,15 @@ export class ConsistentSnapshots {
     return this.#has((step) => step === 'importing')
   }
 
-  /** Returns whether the group had the snapshot before, or the group's revision if the step raises it. */
+  /**
+   * Returns whether the group had the snapshot before, or the group's revision if the step raises
+   * it.
+   */
   advance({ cut, step, leaseMs }: FieldsOf<'step'>, isStranger: boolean): boolean | number {
     if (step === 'paused' && leaseMs === 0)
       return this.#store.raise(Math.min(Number.parseInt(cut, 16), HIGHEST_RAISE))
-    // A stranger can neither read a snapshot nor import sends, so its steps change nothing. Its pause is acknowledged, or its import of free keys would fail.
+    // A stranger can neither read a snapshot nor import sends, so its steps change nothing. Its
+    // pause is acknowledged, or its import of free keys would fail.
     if (isStranger) return step === 'importing'
     const known = this.#leases.get(cut)
     if (known === undefined && (isMarked(step) || leaseMs === 0)) return false
@@ -102,7 +119,10 @@ export class ConsistentSnapshots {
     return known !== undefined
   }
 
-  /** What an entry with these changes has to save. A snapshot for which the entry has no room is given up. */
+  /**
+   * What an entry with these changes has to save. A snapshot for which the entry has no room is
+   * given up.
+   */
   preserve(changes: readonly Change[]): readonly Change[] {
     if (this.#leases.size === 0) return []
     const { view } = this.#store
@@ -134,12 +154,16 @@ export class ConsistentSnapshots {
     return all
   }
 
-  /** Ends the snapshots whose leases are over, and removes some values that were saved for ended ones. Returns how many. */
+  /**
+   * Ends the snapshots whose leases are over, and removes some values that were saved for ended
+   * ones. Returns how many.
+   */
   sweep(): number {
     const { view, age } = this.#store
     for (const [cut, { until }] of this.#leases) if (until <= age) this.#record(cut, undefined)
     if (!this.#mayHaveSaved) return 0
-    // Goes through the saved values one snapshot at a time, and skips the snapshots that still have a lease. `isInUse`: one was skipped.
+    // Goes through the saved values one snapshot at a time, and skips the snapshots that still have
+    // a lease. `isInUse`: one was skipped.
     for (let [span, isInUse] = [under(KEYS.saved), false]; ; isInUse = true) {
       const [first] = view.scan(span)
       this.#mayHaveSaved = isInUse || first !== undefined
@@ -168,7 +192,10 @@ export class ConsistentSnapshots {
   }
 }
 
-/** The state as of the snapshot. Undefined if the group does not have that snapshot. It can only be scanned forwards. */
+/**
+ * The state as of the snapshot. Undefined if the group does not have that snapshot. It can only be
+ * scanned forwards.
+ */
 export function viewAt(view: Readable, cut: string | undefined): Readable | undefined {
   const lease = cut && LEASE.tryDecode(view.read(KEYS.cut + cut))
   if (!lease || !isMarked(lease.step)) return undefined
@@ -205,8 +232,9 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
 }
 
 /**
- * What a change of `key` does to its saved value under `name`, if anything. A key that is absent both then and now needs none. So a snapshot never
- * saves more than the keys of that moment and those of the present, however long it is kept while keys come and go.
+ * What a change of `key` does to its saved value under `name`, if anything. A key that is absent
+ * both then and now needs none. So a snapshot never saves more than the keys of that moment and
+ * those of the present, however long it is kept while keys come and go.
  */
 function changeOfSaved(
   view: Readable,

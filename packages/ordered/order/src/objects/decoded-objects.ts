@@ -1,4 +1,5 @@
-// Cache of the decoded objects that a leader has used lately, so that a call need not read and decode its instance.
+// Cache of the decoded objects that a leader has used lately, so that a call need not read and
+// decode its instance.
 import { bareKey, type Key, LruMap, type Sibling, textKey, VALUE_BYTES } from '@halley/model'
 import { KEYS } from './format.ts'
 
@@ -25,7 +26,10 @@ export class DecodedObjects {
     return this.#objects.get(key)
   }
 
-  /** The object's key in the group's state. It is cached, because a Map finds a string faster if it is the very same one. */
+  /**
+   * The object's key in the group's state. It is cached, because a Map finds a string faster if it
+   * is the very same one.
+   */
   nameOf(key: Key): string {
     return this.#objects.peek(key)?.name ?? nameOf(key)
   }

@@ -1,15 +1,19 @@
-// Decides whether and when a client's request becomes an event (service.ts), so that a request which is retried takes effect only once.
+// Decides whether and when a client's request becomes an event (service.ts), so that a request
+// which is retried takes effect only once.
 //
-// An identified request has names by which its retries are recognised, and may name a predecessor that has to run first. A receipt is the stored
-// response to such a request (receipts.ts). The first row that matches decides:
+// An identified request has names by which its retries are recognised, and may name a predecessor
+// that has to run first. A receipt is the stored response to such a request (receipts.ts). The
+// first row that matches decides:
 //
 //   the request is not identified          it begins at once
-//   an earlier attempt is in progress      it waits for that attempt to end, and is then submitted again
+//   an earlier attempt is in progress      it waits for that attempt to end, and is then submitted
+//                                          again
 //   its receipt has a response             it gets that response, once the leader is confirmed
 //   its predecessor is in progress         it begins after the predecessor
 //   otherwise                              it begins at once
 //
-// Invariants: at most one attempt at a request is in progress. At most `WAITING_ATTEMPTS` wait for any one event or receipt.
+// Invariants: at most one attempt at a request is in progress. At most `WAITING_ATTEMPTS` wait for
+// any one event or receipt.
 import {
   type Caller,
   type ClientRequest,
@@ -94,7 +98,8 @@ export class Deduplicator {
     if (earlier.waiting.length >= WAITING_ATTEMPTS)
       return this.#parts.requesters.fail(requester, REPEATED)
     earlier.whenEnded(() => {
-      // The earlier attempt gave up on a unique key. If this one waited as long, its client would time out without learning that nothing was done.
+      // The earlier attempt gave up on a unique key. If this one waited as long, its client would
+      // time out without learning that nothing was done.
       if (earlier.claim?.failure?.code === 'BUSY')
         this.#parts.requesters.fail(requester, earlier.claim.failure)
       else this.submit(requester, request, caller)
@@ -102,11 +107,13 @@ export class Deduplicator {
   }
 
   /**
-   * Answers a retry from its receipt, once the leadership is confirmed. While the majority is slow, each gateway that the client has tried sends the
-   * request again and again. These attempts share one place among the held responses, or a few hundred requests would fill them all.
+   * Answers a retry from its receipt, once the leadership is confirmed. While the majority is slow,
+   * each gateway that the client has tried sends the request again and again. These attempts share
+   * one place among the held responses, or a few hundred requests would fill them all.
    */
   #repeat(requester: Requester, { names }: IdentifiedRequest, response: ClientResponse): void {
-    // The outcome is part of the name: an attempt that was too old to run may be followed by one that has run, and whose entry comes later.
+    // The outcome is part of the name: an attempt that was too old to run may be followed by one
+    // that has run, and whose entry comes later.
     const name = JSON.stringify([names, response.ok || response.failure.code])
     const repeats = this.#repeats.get(name) ?? []
     if (repeats.length >= WAITING_ATTEMPTS) return this.#parts.requesters.fail(requester, REPEATED)
@@ -141,7 +148,10 @@ export class Deduplicator {
   }
 }
 
-/** Whether the predecessor is a call that is already queued for the same instance. Calls keep their order there, so the successor need not wait. */
+/**
+ * Whether the predecessor is a call that is already queued for the same instance. Calls keep their
+ * order there, so the successor need not wait.
+ */
 function isAheadOf({ hasBegun, identified }: Run, { op, key }: ClientRequest): boolean {
   return (
     hasBegun && op === 'call' && identified?.request.op === op && identified.request.key === key

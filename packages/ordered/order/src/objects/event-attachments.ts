@@ -1,6 +1,7 @@
-// The attachments of an ordered object (keyed values beside its state, such as rows), as the handlers of one event read them.
-// Handlers run between two steps of the core, so reading changes nothing and never throws. It only records what it has read, and any damage.
-// event-reader.ts checks that record when the event ends.
+// The attachments of an ordered object (keyed values beside its state, such as rows), as the
+// handlers of one event read them. Handlers run between two steps of the core, so reading changes
+// nothing and never throws. It only records what it has read, and any damage. event-reader.ts
+// checks that record when the event ends.
 import {
   type Attachment,
   type Attachments,
@@ -12,7 +13,10 @@ import {
 import { Damaged } from '../disk/layout.ts'
 
 export interface Reading {
-  /** The id (`born`) of the object whose attachments the event has read, and the damage that it found there. */
+  /**
+   * The id (`born`) of the object whose attachments the event has read, and the damage that it
+   * found there.
+   */
   readLife?: string | undefined
   damage?: Damaged | undefined
 }

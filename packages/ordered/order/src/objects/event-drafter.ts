@@ -1,12 +1,16 @@
-// The second step of an event (service.ts): checks the changes that its handlers have made, and keeps them in its `Run`.
+// The second step of an event (service.ts): checks the changes that its handlers have made, and
+// keeps them in its `Run`.
 //
-//   run.draft   the object's next version. It must fit the indexes, their unique keys and the storage limits
-//   run.sent    messages and webhooks. They must fit the outbox, and one log entry together with the draft
+//   run.draft   the object's next version. It must fit the indexes, their unique keys and the
+//               storage limits
+//   run.sent    messages and webhooks. They must fit the outbox, and one log entry together with
+//               the draft
 //   run.room    changes to the object's connections, and broadcasts to them (../rooms)
 //
 // Each belongs to one life of the object, from its creation to its deletion, whose id is `born`.
 //
-// Invariant: none of the event's changes reaches the log here, so a refused event has nothing to undo. event-logger.ts logs them.
+// Invariant: none of the event's changes reaches the log here, so a refused event has nothing to
+// undo. event-logger.ts logs them.
 import type { Commit, Failure, Key, NodeId, Sending, Sibling } from '@halley/model'
 import { covers, type NewKeys } from '../indexes/claims.ts'
 import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
@@ -20,7 +24,10 @@ import { ELSEWHERE } from './term.ts'
 /** Sends of this size fit beside anything else that an event can write. */
 const FEW_SENDS: EntrySize = { changes: 2_000, bytes: 1024 * 1024 }
 
-/** More than the event of a message or an answer adds to its entry: the record of the answers to one delivery (outbox/inbox.ts). */
+/**
+ * More than the event of a message or an answer adds to its entry: the record of the answers to one
+ * delivery (outbox/inbox.ts).
+ */
 const MAIL_BYTES = 256 * 1024
 
 export class EventDrafter {
@@ -59,7 +66,8 @@ export class EventDrafter {
     const content = edits.at(-1)?.content
     if (content === undefined) return { record: base, dots: [] }
 
-    // An import has staged its rows under a hidden object, whose life the new version takes over (imports.ts).
+    // An import has staged its rows under a hidden object, whose life the new version takes over
+    // (imports.ts).
     const restored = 'restored' in request ? request.restored?.siblings[0] : undefined
     const staged = restored && this.#stagedFor(key, restored, run.caller.id)
     if (staged !== undefined && 'code' in staged) return staged
@@ -111,7 +119,10 @@ export class EventDrafter {
     }
   }
 
-  /** Locks the unique keys that the event gives its instance, which postpones it while all groups are asked. Undefined if it holds them. */
+  /**
+   * Locks the unique keys that the event gives its instance, which postpones it while all groups
+   * are asked. Undefined if it holds them.
+   */
   #claim(run: Run, newKeys: readonly NewKeys[]): Failure | Postponed | undefined {
     const { claims } = this.#parts.indexes
     if (run.claim !== undefined && covers(run.claim, newKeys)) return run.claim.failure
@@ -149,8 +160,8 @@ export class EventDrafter {
   }
 
   /**
-   * Takes back the effects of an event that does not fit into an entry. Only sends can make it that large: state, code, rows and receipts
-   * take about 5 MiB at most.
+   * Takes back the effects of an event that does not fit into an entry. Only sends can make it that
+   * large: state, code, rows and receipts take about 5 MiB at most.
    * @param answerBytes what the entry stores of the event's answer
    */
   discardIfTooLarge(run: Run, answerBytes: number): Failure | undefined {

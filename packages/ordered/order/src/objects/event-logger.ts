@@ -1,4 +1,5 @@
-// The last step of an event (service.ts): puts its changes into the Raft log, and holds its response back until that is safe to send.
+// The last step of an event (service.ts): puts its changes into the Raft log, and holds its
+// response back until that is safe to send.
 //
 //   the event                                       its response waits
 //   shares the open entry (open-entry.ts)           until that entry is committed
@@ -6,7 +7,8 @@
 //   has nothing to log                              until a majority has confirmed the leader
 //
 // Invariants:
-//   1. An event's changes, its receipt and its sends are in one entry, so a later leader has all of them or none.
+//   1. An event's changes, its receipt and its sends are in one entry, so a later leader has all of
+//      them or none.
 //   2. Its sends and broadcasts are released with its response, and never earlier.
 import { type ClientResponse, type Failure, OUTCOME_UNKNOWN } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
@@ -59,7 +61,10 @@ export class EventLogger {
     else this.#appendEntry(run, changes, release)
   }
 
-  /** The response was not known when the sends were checked. The entry stores it under each name of the request. */
+  /**
+   * The response was not known when the sends were checked. The entry stores it under each name of
+   * the request.
+   */
   #discardIfReceiptOverflows(run: Run, response: ClientResponse | undefined): Failure | undefined {
     const { sent, identified } = run
     if (sent === undefined || identified === undefined || response === undefined) return undefined
@@ -80,8 +85,8 @@ export class EventLogger {
   #holdWithoutEntry(run: Run, release: () => void): void {
     const { leader, log } = this.#parts
     if (run.room === undefined) return leader.afterConfirmation(release)
-    // A room's event waits for earlier commits instead: an emitted call has no response that could be stale, and its broadcasts must keep their
-    // place among those of writes.
+    // A room's event waits for earlier commits instead: an emitted call has no response that could
+    // be stale, and its broadcasts must keep their place among those of writes.
     if (log.last.index <= leader.commit) release()
     else leader.afterCommit(release)
   }

@@ -1,8 +1,9 @@
-// The first step of an event (service.ts): reads its object for the handlers. The objects core expects the result of a quorum read, so the
-// leader's own copy is presented as one.
+// The first step of an event (service.ts): reads its object for the handlers. The objects core
+// expects the result of a quorum read, so the leader's own copy is presented as one.
 //
-// Invariant: nothing is read once the term is over. Handlers read attachments, such as rows, only when they need them, so the later steps ask
-// `attachmentFailure` before they trust an event's outcome.
+// Invariant: nothing is read once the term is over. Handlers read attachments, such as rows, only
+// when they need them, so the later steps ask `attachmentFailure` before they trust an event's
+// outcome.
 import {
   type Attachments,
   type Failure,
@@ -66,14 +67,20 @@ export class EventReader {
     }
   }
 
-  /** A failure if the event has read attachments that were damaged, or that may have been swept because the object expired meanwhile. */
+  /**
+   * A failure if the event has read attachments that were damaged, or that may have been swept
+   * because the object expired meanwhile.
+   */
   attachmentFailure({ readLife, damage }: Run, key: Key): Failure | undefined {
     if (damage !== undefined) return this.#parts.term.retireFor(damage)
     if (readLife === undefined) return undefined
     return this.#parts.store.isAlive(key, readLife) ? undefined : ELSEWHERE
   }
 
-  /** Refuses a request whose predecessor has not run. The predecessor need not be committed: its changes come first in the log. */
+  /**
+   * Refuses a request whose predecessor has not run. The predecessor need not be committed: its
+   * changes come first in the log.
+   */
   #orderFailure({ identified }: Run): Failure | undefined {
     if (identified?.after === undefined || this.#parts.term.isOver) return undefined
     try {

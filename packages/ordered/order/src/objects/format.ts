@@ -1,11 +1,13 @@
-// The keys and value formats of a group's replicated state. Raft knows only keys and values; the leader gives them this meaning.
-// The messages and webhooks of objects have further keys (outbox/format.ts), and so do indexes (indexes/format.ts).
+// The keys and value formats of a group's replicated state. Raft knows only keys and values; the
+// leader gives them this meaning. The messages and webhooks of objects have further keys
+// (outbox/format.ts), and so do indexes (indexes/format.ts).
 //
 //   c                     the group's clocks (group-clock.ts)
 //   e                     how far an import has raised the revisions (revisions.ts)
 //   h id                  how many objects have a code (sources.ts)
 //   i id                  that code
-//   o key                 an object: the id of its code, and a record with one version, without the code
+//   o key                 an object: the id of its code, and a record with one version, without the
+//                         code
 //   w time key            the object has to be woken then: a timer is due, or its lifetime ends
 //   r generation name     the receipt of a request (receipts.ts)
 //   r generation name slot   a page of a session's answers (sessions.ts)
@@ -14,8 +16,10 @@
 //   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
 //   g life                the attachments of this life are garbage
 //   R key                 the object may have connections (rooms/rooms.ts)
-//   T sender/receiver     how many messages instances of one class have taken from another (outbox/traffic.ts)
-//   p cut                 the step and the lease of the consistent snapshot with the id `cut` (consistent-snapshots.ts)
+//   T sender/receiver     how many messages instances of one class have taken from another
+//                         (outbox/traffic.ts)
+//   p cut                 the step and the lease of the consistent snapshot with the id `cut`
+//                         (consistent-snapshots.ts)
 //   v cut key             the value that the key had in that snapshot
 import {
   bareKey,
@@ -77,7 +81,10 @@ export const HIDDEN = '\0'
 /** The value of a key that needs none. */
 export const MARK = new Uint8Array([1])
 
-/** A stored age or number of bytes above this counts as damaged, so that adding to it cannot overflow. */
+/**
+ * A stored age or number of bytes above this counts as damaged, so that adding to it cannot
+ * overflow.
+ */
 export const HIGHEST_SUM = 2 ** 47
 
 const SUM = whole(0, HIGHEST_SUM)
@@ -86,7 +93,10 @@ export const CLOCKS = stored(struct({ time: whole(), age: SUM }))
 
 const CODE_ID = orUndefined(SHA_256)
 
-/** The id of its code · a record with one version, without the code. Every call reads and writes an object, so this is written by hand. */
+/**
+ * The id of its code · a record with one version, without the code. Every call reads and writes an
+ * object, so this is written by hand.
+ */
 export const OBJECT = stored<
   Codec<{ readonly codeId: string | undefined; readonly version: Sibling }>
 >({
@@ -112,14 +122,19 @@ export function readVersion(codes: { read(id: string): Code }, bytes: Uint8Array
 
 export const BYTES = stored(SUM)
 
-/** A counter of BYTES. A damaged one starts again from 0, which only makes a limit more generous. */
+/**
+ * A counter of BYTES. A damaged one starts again from 0, which only makes a limit more generous.
+ */
 export function countOf(bytes: Uint8Array | undefined): number {
   return BYTES.tryDecode(bytes) ?? 0
 }
 
 export const TOTALS = stored(struct({ count: SUM, bytes: SUM }))
 
-/** An attachment is stored with a zero byte in front, so that even an empty value can be told from a damaged one, which reads as no bytes. */
+/**
+ * An attachment is stored with a zero byte in front, so that even an empty value can be told from a
+ * damaged one, which reads as no bytes.
+ */
 export const ATTACHMENT: Format<Uint8Array> = {
   encode(value) {
     const bytes = new Uint8Array(1 + value.length)
@@ -159,7 +174,10 @@ export const RECEIPT = stored(
   })
 )
 
-/** A page of a session (sessions.ts): encoded answers with their request numbers, and the mark, below which numbers are refused. */
+/**
+ * A page of a session (sessions.ts): encoded answers with their request numbers, and the mark,
+ * below which numbers are refused.
+ */
 export const PAGE = stored(
   struct({
     mark: whole(),

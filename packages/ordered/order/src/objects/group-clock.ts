@@ -1,19 +1,23 @@
 // The two clocks of a Raft group, as its leader keeps them. Every entry records both.
 //
-// `time` is for handlers, timers and lifetimes. It runs by the leader's monotonic clock, between two bounds: the latest time that most
-// voters' wall clocks have reached, and the earliest that most have not passed. A clock that was not measured lately may show anything.
+// `time` is for handlers, timers and lifetimes. It runs by the leader's monotonic clock, between
+// two bounds: the latest time that most voters' wall clocks have reached, and the earliest that
+// most have not passed. A clock that was not measured lately may show anything.
 //
 //   the voters' clocks       the bounds        so the time
 //   12:00  12:00  14:00      12:00 to 12:00    ignores the wrong clock
 //   12:00    ?    14:00      12:00 to 14:00    continues as it was
 //   14:00    ?    14:00      14:00 to 14:00    follows the majority
 //
-// The time is in doubt when a term begins, when the leader's wall clock leaps forwards (its machine may have slept), and when the bounds demand a leap.
-// The group then serves nothing until the clocks are measured again, which takes one round trip.
+// The time is in doubt when a term begins, when the leader's wall clock leaps forwards (its machine
+// may have slept), and when the bounds demand a leap. The group then serves nothing until the
+// clocks are measured again, which takes one round trip.
 // If the time has to go back by less than five minutes, it runs at half speed instead.
-// A new leader that has measured only two clocks, which disagree, takes the earlier one, unless that lies before the group's last change.
+// A new leader that has measured only two clocks, which disagree, takes the earlier one, unless
+// that lies before the group's last change.
 //
-// `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
+// `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can
+// advance it.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
 import {
   allVoters,
@@ -28,32 +32,54 @@ import type { LeaderParts } from '../shared-parts.ts'
 /** Clocks within this distance agree. A larger correction is a leap. */
 const LEAP_MS = 1_000
 
-/** How often a leader measures the clock of a member that it writes to, and how long the sample counts. */
+/**
+ * How often a leader measures the clock of a member that it writes to, and how long the sample
+ * counts.
+ */
 const MEASURE_MS = 1_000
 const FRESH_MS = 3_000
 
 /** How often the time is compared with the samples, while the leader's own clocks agree. */
 const CORRECT_MS = 50
 
-/** How often a follower measures its leader's clock. That sample breaks a tie if the leader fails. */
+/**
+ * How often a follower measures its leader's clock. That sample breaks a tie if the leader fails.
+ */
 const FOLLOWER_MEASURE_MS = 60_000
 
-/** How long a doubt waits for the other voters, if the first majority that has answered disagrees. */
+/**
+ * How long a doubt waits for the other voters, if the first majority that has answered disagrees.
+ */
 const PATIENCE_MS = 1_000
 
-/** The leader's wall clock is finer than any sample, so it is shown if it is this close to the group's time. */
+/**
+ * The leader's wall clock is finer than any sample, so it is shown if it is this close to the
+ * group's time.
+ */
 const CLOSE_MS = 250
 
-/** A leap of the leader's wall clock is ignored if that clock is wrong by more than this. A very fast clock would keep the time in doubt. */
+/**
+ * A leap of the leader's wall clock is ignored if that clock is wrong by more than this. A very
+ * fast clock would keep the time in doubt.
+ */
 const WRONG_MS = 60_000
 
-/** A correction backwards by less than this may mean that the leader's monotonic clock is fast, so it is applied to `age` too. */
+/**
+ * A correction backwards by less than this may mean that the leader's monotonic clock is fast, so
+ * it is applied to `age` too.
+ */
 const DRIFT_MS = 15_000
 
-/** A larger correction sets the time back at once. Waiting for the clocks to catch up would stop all timers for too long. */
+/**
+ * A larger correction sets the time back at once. Waiting for the clocks to catch up would stop all
+ * timers for too long.
+ */
 const SET_BACK_MS = 300_000
 
-/** Measures a member's clock along with a message to it. A candidate thereby knows the clocks as soon as it has the votes. */
+/**
+ * Measures a member's clock along with a message to it. A candidate thereby knows the clocks as
+ * soon as it has the votes.
+ */
 export function measureWith(clocks: ClusterClocks, to: NodeId, { type }: RaftMessage): void {
   clocks.measure(to, type === 'append' || type === 'vote' ? MEASURE_MS : FOLLOWER_MEASURE_MS)
 }
@@ -100,7 +126,10 @@ export class GroupClock {
     return Math.floor(this.#age)
   }
 
-  /** Advances both clocks to now, after correcting the offset if that is due. `age` never goes back, and `time` only by more than SET_BACK_MS. */
+  /**
+   * Advances both clocks to now, after correcting the offset if that is due. `age` never goes back,
+   * and `time` only by more than SET_BACK_MS.
+   */
   #update(): void {
     const { leader, clocks, wall } = this.#init
     const now = this.#init.now()
@@ -127,7 +156,8 @@ export class GroupClock {
     }
     this.#ownOffset = own - now
     const age = Math.max(this.#age, this.#ageOffset + now - this.#gainedMs)
-    // The time at half speed. It is shown while it is ahead of the `agreed` time, which thus catches up, unless the gap exceeds SET_BACK_MS.
+    // The time at half speed. It is shown while it is ahead of the `agreed` time, which thus
+    // catches up, unless the gap exceeds SET_BACK_MS.
     const slowed = this.#time + (age - this.#age) / 2
     this.#age = age
     if (this.#offset === undefined) return
@@ -135,7 +165,10 @@ export class GroupClock {
     this.#time = Math.max(0, agreed, slowed - agreed > SET_BACK_MS ? 0 : slowed)
   }
 
-  /** Moves the offset into the voters' bounds. A small correction applies at once. Any other begins a doubt, which ends when a majority has answered. */
+  /**
+   * Moves the offset into the voters' bounds. A small correction applies at once. Any other begins
+   * a doubt, which ends when a majority has answered.
+   */
   #correct(now: Millis, own: Millis): void {
     const offset = this.#offset
     if (offset === undefined) this.#doubt ??= this.#beginDoubt(now, MEASURE_MS)
@@ -168,8 +201,9 @@ export class GroupClock {
   }
 
   /**
-   * Where a term's time begins if the voters that answer disagree. Older samples of the voters decide, and then the median of all nodes.
-   * Of two medians, the earlier ends no lifetime early, but is known to be wrong if it lies before the last entry.
+   * Where a term's time begins if the voters that answer disagree. Older samples of the voters
+   * decide, and then the median of all nodes. Of two medians, the earlier ends no lifetime early,
+   * but is known to be wrong if it lies before the last entry.
    */
   #firstOffset(now: Millis, own: Millis): Millis {
     const peers = Array.from(this.#init.clocks.samples.values(), (one) => one.wall - one.heardAt)
@@ -179,7 +213,10 @@ export class GroupClock {
     return clamp(median, this.#bounds(own - now, Number.NEGATIVE_INFINITY))
   }
 
-  /** The bounds of the offset, by the samples that were heard since then. A peer read its clock between the question and the answer. */
+  /**
+   * The bounds of the offset, by the samples that were heard since then. A peer read its clock
+   * between the question and the answer.
+   */
   #bounds(ownOffset: Millis, since: Millis): Bounds {
     const { self, leader, clocks } = this.#init
     const asked = this.#doubt?.since ?? -Infinity

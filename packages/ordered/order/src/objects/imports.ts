@@ -1,10 +1,14 @@
-// Imports an object with rows. The rows do not fit into one log entry, yet the object has to be replaced atomically. So they are first staged in a
-// hidden object, part by part. The put that restores the state then takes over the hidden object's id (`born`), under which the rows are stored.
+// Imports an object with rows. The rows do not fit into one log entry, yet the object has to be
+// replaced atomically. So they are first staged in a hidden object, part by part. The put that
+// restores the state then takes over the hidden object's id (`born`), under which the rows are
+// stored.
 //
-// The hidden object counts towards the storage limits and expires like any other, so an import that is abandoned leaves nothing behind.
-// It may use the room of the object that it replaces, or a cluster that is half full could not restore its own backup.
-// Its state is the token of its last part. Each part names the token before it, so none can be missing, or come from another import.
-// Tokens can be guessed, so on an open network each stranger has a hidden object of its own, and cannot replace the rows of another's import.
+// The hidden object counts towards the storage limits and expires like any other, so an import that
+// is abandoned leaves nothing behind. It may use the room of the object that it replaces, or a
+// cluster that is half full could not restore its own backup. Its state is the token of its last
+// part. Each part names the token before it, so none can be missing, or come from another import.
+// Tokens can be guessed, so on an open network each stranger has a hidden object of its own, and
+// cannot replace the rows of another's import.
 import { attachmentName, rowsFull } from '@halley/class-model'
 import {
   type Content,
@@ -24,7 +28,10 @@ import type { Draft, Store } from './store.ts'
 /** How long staged rows wait for their next part. */
 const STAGED_MS = 600_000
 
-/** A token is 16 hex digits that begin with these. The put of an import passes the token in its version's `born`, which is otherwise unused. */
+/**
+ * A token is 16 hex digits that begin with these. The put of an import passes the token in its
+ * version's `born`, which is otherwise unused.
+ */
 const TOKEN_MARK = '5746ed00'
 
 /** The token of the rows of an import, up to and including one part. */
@@ -67,7 +74,10 @@ export function stage(
   return failure
 }
 
-/** The staged object whose rows a restored version takes over. Undefined if the version names none. @throws Damaged */
+/**
+ * The staged object whose rows a restored version takes over. Undefined if the version names none.
+ * @throws Damaged
+ */
 export function stagedFor(
   store: Store,
   key: Key,

@@ -1,6 +1,7 @@
-// Reads ordered objects straight from the disks of Raft members, for restoring a backup and for tools that show replicas. Running nodes never read
-// objects this way. Each object is as of the last entry in a member's log, which may not have been committed.
-// The parameter `cut` is the id of a consistent snapshot (consistent-snapshots.ts).
+// Reads ordered objects straight from the disks of Raft members, for restoring a backup and for
+// tools that show replicas. Running nodes never read objects this way. Each object is as of the
+// last entry in a member's log, which may not have been committed. The parameter `cut` is the id of
+// a consistent snapshot (consistent-snapshots.ts).
 
 import { type RowPosition, spanOfExport } from '@halley/class-model'
 import {
@@ -52,8 +53,9 @@ export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
 }
 
 /**
- * All objects by their keys as clients see them, each from the longest log of its group or from a consistent snapshot, with the pages of
- * its rows. A damaged object has no record. The pages end with undefined if a row is damaged.
+ * All objects by their keys as clients see them, each from the longest log of its group or from a
+ * consistent snapshot, with the pages of its rows. A damaged object has no record. The pages end
+ * with undefined if a row is damaged.
  * @param wanted only these keys, or those with this prefix
  */
 export function* recordsOnDisks(
@@ -83,7 +85,10 @@ function* namesIn(view: Readable, prefix: string): Iterable<string> {
     yield key.slice(KEYS.object.length)
 }
 
-/** The earliest timer or end of a lifetime after `since`, in any group on the disk; `since` itself if a send waits. For the test network. */
+/**
+ * The earliest timer or end of a lifetime after `since`, in any group on the disk; `since` itself
+ * if a send waits. For the test network.
+ */
 export function nextWorkOnDisk(disk: Disk, since: Millis): Millis {
   if (disk.read(GROUP_SET_KEY) === undefined) return Infinity
   const timers = {
@@ -114,8 +119,9 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
 }
 
 /**
- * Describes the groups on the disks; undefined if the disks know of none. A group is `missing` if no disk has its log.
- * It is `lagging` unless a disk has the consistent snapshot, or a majority of its members is there: even the longest log may then lack acknowledged writes.
+ * Describes the groups on the disks; undefined if the disks know of none. A group is `missing` if
+ * no disk has its log. It is `lagging` unless a disk has the consistent snapshot, or a majority of
+ * its members is there: even the longest log may then lack acknowledged writes.
  */
 export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
   if (cut === undefined && disks.every((disk) => disk.read(GROUP_SET_KEY) === undefined))
@@ -137,7 +143,8 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
     const hasMajority =
       !log.isCutShort && isMajority(log.configuration.members, (member) => members.includes(member))
     if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
-    // Revisions derive from the position: the log's index plus an offset, which is 0 unless an import has raised it (revisions.ts).
+    // Revisions derive from the position: the log's index plus an offset, which is 0 unless an
+    // import has raised it (revisions.ts).
     const position = new Positions(view, epoch, log.last.index).of(log.last.index)
     found.revision = Math.max(found.revision, revisionAt(position, false))
     found.at = Math.max(found.at, CLOCKS.tryDecode(view.read(KEYS.clocks))?.time ?? 0)
@@ -145,12 +152,18 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
   return { ...found, cluster: actor }
 }
 
-/** Stands in for a damaged record of received messages. It says that any message may have run already. */
+/**
+ * Stands in for a damaged record of received messages. It says that any message may have run
+ * already.
+ */
 const UNKNOWN: Recorded = { received: [], floor: 'f'.repeat(14) }
 
 const EMPTY: Readable = { read: () => undefined, scan: () => [] }
 
-/** The state of each group that the disks have: as of the consistent snapshot if all groups have that, and otherwise the latest. */
+/**
+ * The state of each group that the disks have: as of the consistent snapshot if all groups have
+ * that, and otherwise the latest.
+ */
 function groupsOn(disks: readonly Disk[], cut: string | undefined) {
   const [groupSet] = disks.flatMap((disk) => GROUP_SET.tryDecode(storedGroupSet(disk)) ?? [])
   const latest = Array.from({ length: groupSet?.groups ?? MAX_GROUPS }, (_, group) =>

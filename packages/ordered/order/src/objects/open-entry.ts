@@ -1,19 +1,25 @@
-// The open entry: the next entry of a group's log, while calls are still being batched into it. It stays open until the disk can take it, or something
-// else needs the log. It has the last state of each instance, the last value of every other key, such as a row, and the retries' responses.
+// The open entry: the next entry of a group's log, while calls are still being batched into it. It
+// stays open until the disk can take it, or something else needs the log. It has the last state of
+// each instance, the last value of every other key, such as a row, and the retries' responses.
 //
-// A revision comes from the index of a log entry. Different instances may share a revision, but each call of one instance needs its own.
-// So the entry is preceded by an empty one for each earlier call of the first instance, and every other instance may change only once:
+// A revision comes from the index of a log entry. Different instances may share a revision, but
+// each call of one instance needs its own. So the entry is preceded by an empty one for each
+// earlier call of the first instance, and every other instance may change only once:
 //
 //   index      41   42   43
 //   entry      [ ]  [ ]  [the changes of all five calls]
 //   calls      A    A    A B C
 //
-// All responses wait for the last entry. If only empty ones are committed, nothing has happened, and some revisions stay unused.
+// All responses wait for the last entry. If only empty ones are committed, nothing has happened,
+// and some revisions stay unused.
 import type { Key, Sibling } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import type { EntrySize } from '../raft/entry-size.ts'
 
-/** An entry takes no further call once it has this size, without its first instance. That leaves room for a last call with its indexes. */
+/**
+ * An entry takes no further call once it has this size, without its first instance. That leaves
+ * room for a last call with its indexes.
+ */
 const FULL = { changes: 2_000, bytes: 64 * 1024, calls: 256 }
 
 /** An instance before its first call in the entry, and after its last. */
@@ -63,7 +69,10 @@ export class OpenEntry {
     }
   }
 
-  /** @param answerBytes what the response takes in the entry @param indexed the most that the call changes in indexes */
+  /**
+   * @param answerBytes what the response takes in the entry
+   * @param indexed the most that the call changes in indexes
+   */
   hold(release: () => void, answerBytes: number, indexed: EntrySize | undefined): void {
     this.held.push(release)
     this.#bytes += answerBytes + (indexed?.bytes ?? 0)

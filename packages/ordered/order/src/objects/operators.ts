@@ -1,8 +1,11 @@
-// Answers the administrative questions (../questions.ts) at a group's leader, such as listings, exports and imports. They bypass all handlers.
-// service.ts holds each answer back until a majority has confirmed the leader, and has committed what the question has changed.
+// Answers the administrative questions (../questions.ts) at a group's leader, such as listings,
+// exports and imports. They bypass all handlers. service.ts holds each answer back until a majority
+// has confirmed the leader, and has committed what the question has changed.
 //
-// `stage`, `resend` and `keep` import rows, sends and dead letters (sends that have failed for good). `revive` puts dead letters back into the outbox.
-// `step` advances a consistent snapshot, a "cut". `received` lists an object's answers to messages, and `traffic` counts the messages that were taken.
+// `stage`, `resend` and `keep` import rows, sends and dead letters (sends that have failed for
+// good). `revive` puts dead letters back into the outbox. `step` advances a consistent snapshot, a
+// "cut". `received` lists an object's answers to messages, and `traffic` counts the messages that
+// were taken.
 import { type Failure, NO_TOTALS, type NodeId } from '@halley/model'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import { recordedIn } from '../outbox/inbox.ts'
@@ -35,7 +38,10 @@ export interface OperatorParts extends GroupParts {
   readonly diskFailure: () => Failure | undefined
 }
 
-/** All questions that no other part of the leader serves. So a new question does not compile until it has a server. */
+/**
+ * All questions that no other part of the leader serves. So a new question does not compile until
+ * it has a server.
+ */
 export type OperatorKind = Exclude<
   QuestionKind,
   'request' | 'watch' | 'index' | 'deliver' | RoomQuery['kind']
@@ -82,7 +88,10 @@ const SERVERS: Servers = {
   traffic: (_, { store }) => trafficIn(store.view)
 }
 
-/** @param stranger the asking node, if it is neither a voter nor trusted like one @throws Damaged */
+/**
+ * @param stranger the asking node, if it is neither a voter nor trusted like one
+ * @throws Damaged
+ */
 export function answerOperator<Kind extends OperatorKind>(
   query: Query<Kind>,
   parts: OperatorParts,
@@ -96,7 +105,10 @@ export function answerOperator<Kind extends OperatorKind>(
 
 const STAGED: RowsPage = { revision: 0, totals: NO_TOTALS, rows: [], isLast: true }
 
-/** The state as of a consistent snapshot, or the current one if the group does not have that snapshot. */
+/**
+ * The state as of a consistent snapshot, or the current one if the group does not have that
+ * snapshot.
+ */
 function stateAt({ view }: Store, cut: string | undefined): Readable {
   return viewAt(view, cut) ?? view
 }

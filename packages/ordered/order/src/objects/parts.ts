@@ -16,7 +16,10 @@ export interface ServiceParts extends LeaderParts {
   readonly requesters: Requesters
 }
 
-/** What the steps of an event need in addition: everything that an event can change besides its object. */
+/**
+ * What the steps of an event need in addition: everything that an event can change besides its
+ * object.
+ */
 export interface EventParts extends ServiceParts {
   readonly receipts: Receipts
   readonly indexes: GroupIndexes

@@ -1,10 +1,14 @@
-// Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would run twice. So a request whose receipt has
-// no room is refused, and its changes are discarded. Receipts expire by generation, a period of `receiptMs`: only the current and the previous one count.
+// Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would
+// run twice. So a request whose receipt has no room is refused, and its changes are discarded.
+// Receipts expire by generation, a period of `receiptMs`: only the current and the previous one
+// count.
 //
-// The receipts of all groups at a node may take as much space as its objects may. Each group is guaranteed an equal part of that, and at least
-// RESERVED_BYTES, even if another group has taken more.
-// A client address is refused when it holds four times what is still free. For a large receipt, it is refused when it holds as much as is free.
-// So other addresses still find room, and so do small answers at the same address.
+// The receipts of all groups at a node may take as much space as its objects may. Each group is
+// guaranteed an equal part of that, and at least RESERVED_BYTES, even if another group has taken
+// more.
+// A client address is refused when it holds four times what is still free. For a large receipt, it
+// is refused when it holds as much as is free. So other addresses still find room, and so do small
+// answers at the same address.
 import { type Source, sourceOf } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import type { GroupParts } from '../shared-parts.ts'
@@ -22,7 +26,10 @@ const STORED_EVERY_BYTES = 16 * 1024
 /** What the database needs for a pair, besides its key and value. */
 export const OVERHEAD_BYTES = 32
 
-/** The bytes of one generation's receipts (receipts.ts), and of each client address. A new leader knows only the sum. */
+/**
+ * The bytes of one generation's receipts (receipts.ts), and of each client address. A new leader
+ * knows only the sum.
+ */
 interface Tally {
   bytes: number
   readonly bySource: Map<Source, number>
@@ -89,7 +96,11 @@ export class ReceiptRoom {
     this.#current.bySource.set(source, (this.#current.bySource.get(source) ?? 0) + bytes)
   }
 
-  /** Frees bytes of the current generation, when sessions.ts overwrites responses that their sender has received. @param charges who paid for them, if known */
+  /**
+   * Frees bytes of the current generation, when sessions.ts overwrites responses that their sender
+   * has received.
+   * @param charges who paid for them, if known
+   */
   release(bytes: number, charges: readonly (readonly [Source, number])[]): void {
     const { bySource } = this.#current
     this.#current.bytes = Math.max(0, this.#current.bytes - bytes)

@@ -1,15 +1,20 @@
-// Makes a request with an id take effect exactly once (Raft dissertation, section 6.3). The entry that carries the request's changes also
-// carries a receipt with its response. So every later leader knows it, and a retry gets that response instead of being run.
+// Makes a request with an id take effect exactly once (Raft dissertation, section 6.3). The entry
+// that carries the request's changes also carries a receipt with its response. So every later
+// leader knows it, and a retry gets that response instead of being run.
 //
-// A response without a change gets a receipt as well, if another attempt may be on its way. Otherwise the client could be told "refused",
-// and the late attempt could succeed afterwards. Only the first attempt at a get that changes nothing needs none, so plain reads write
-// nothing. A large response without a change is stored only while there is plenty of room. Otherwise its receipt only says that the request
-// has no effect. A retry then runs again, and fails if it would have one.
+// A response without a change gets a receipt as well, if another attempt may be on its way.
+// Otherwise the client could be told "refused", and the late attempt could succeed afterwards. Only
+// the first attempt at a get that changes nothing needs none, so plain reads write nothing. A large
+// response without a change is stored only while there is plenty of room. Otherwise its receipt
+// only says that the request has no effect. A retry then runs again, and fails if it would have
+// one.
 //
-// Receipts are stored in generations: periods of `receiptMs` on the group's `age` clock (group-clock.ts). The current and the previous generation are
-// consulted, and older ones are removed. receipt-room.ts bounds their size.
-// A request may be numbered within a session instead. The session then keeps its response, only until the sender has it (sessions.ts).
-// The responses below a session's `mark` may have been dropped. A session that is full has `outgrown` its room, and continues with ordinary receipts.
+// Receipts are stored in generations: periods of `receiptMs` on the group's `age` clock
+// (group-clock.ts). The current and the previous generation are consulted, and older ones are
+// removed. receipt-room.ts bounds their size.
+// A request may be numbered within a session instead. The session then keeps its response, only
+// until the sender has it (sessions.ts). The responses below a session's `mark` may have been
+// dropped. A session that is full has `outgrown` its room, and continues with ordinary receipts.
 import {
   type Attempt,
   awaitsLateReply,
@@ -83,17 +88,22 @@ export function identify(
   caller: Caller,
   attempt: Attempt
 ): IdentifiedRequest {
-  // A signed write uses no session. Anybody could replay it under another id, and only a receipt under the signed id stops that.
+  // A signed write uses no session. Anybody could replay it under another id, and only a receipt
+  // under the signed id stops that.
   const numbered =
     caller.request === undefined ? numberedOf(caller, attempt.scope, attempt.id) : undefined
-  // An id that the client's node has made needs no further name, because nobody else can guess its session.
+  // An id that the client's node has made needs no further name, because nobody else can guess its
+  // session.
   const isOwn = numbered !== undefined && attempt.scope === caller.id
   const names = isOwn ? [attempt.id] : namesOfAttempt(caller, attempt)
   const after = isOwn ? attempt.after : nameOfPredecessor(caller, attempt)
   return { request, caller, attempt, names, after, numbered }
 }
 
-/** A session belongs to one user and scope, as an id does. A node's own session has the node as its scope, and serves all its users. */
+/**
+ * A session belongs to one user and scope, as an id does. A node's own session has the node as its
+ * scope, and serves all its users.
+ */
 function numberedOf(
   { id: origin, user = '' }: Caller,
   scope: string,
@@ -109,7 +119,10 @@ function numberedOf(
   return numbered
 }
 
-/** Cache of each session's full name. Reusing the very same string for each request makes lookups in a Map faster. */
+/**
+ * Cache of each session's full name. Reusing the very same string for each request makes lookups in
+ * a Map faster.
+ */
 const lastName = memoize(4_096, (_session: string) => ({ scope: '', user: '', name: '' }))
 
 const UNKNOWN: ClientResponse = { ok: false, failure: OUTCOME_UNKNOWN }
@@ -123,7 +136,10 @@ export class Receipts {
   readonly #sessions: Sessions
   /** What `record` has prepared for the next entry, besides the pages of sessions. */
   readonly #recorded = new Map<string, Uint8Array | null>()
-  /** The generation of new receipts. It may lag behind the group's age until the next one is recorded. */
+  /**
+   * The generation of new receipts. It may lag behind the group's age until the next one is
+   * recorded.
+   */
   #generation = 0
   /** The oldest generation that may have receipts. */
   #oldest: number | undefined
@@ -138,14 +154,17 @@ export class Receipts {
     this.#oldest = this.#findOldest()
   }
 
-  /** Whether the receipts take more than RESERVED_BYTES, and so space that other groups may need. */
+  /**
+   * Whether the receipts take more than RESERVED_BYTES, and so space that other groups may need.
+   */
   get areMany(): boolean {
     return this.#room.bytes > RESERVED_BYTES
   }
 
   /**
-   * The response to the request, if it must not be run: the recorded one, or UNKNOWN if that may have been dropped or has expired.
-   * `elapsedMs` is the time since the first attempt, so 0 means that no earlier one can have run. @throws Damaged
+   * The response to the request, if it must not be run: the recorded one, or UNKNOWN if that may
+   * have been dropped or has expired. `elapsedMs` is the time since the first attempt, so 0 means
+   * that no earlier one can have run. @throws Damaged
    */
   find(identified: IdentifiedRequest): ClientResponse | undefined {
     const { caller, attempt, numbered } = identified
@@ -155,12 +174,14 @@ export class Receipts {
       const answer = session.answer(numbered.number)
       if (answer !== undefined) return responseFor(caller, ANSWER.decode(answer))
       if (numbered.number < session.mark) return UNKNOWN
-      // A damaged page may hide the response to a retry. A first attempt still runs, unless a member with an intact copy takes over.
-      // A node's own session would otherwise fail for minutes.
+      // A damaged page may hide the response to a retry. A first attempt still runs, unless a
+      // member with an intact copy takes over. A node's own session would otherwise fail for
+      // minutes.
       const { damage } = session
       if (damage !== undefined && (elapsedMs > 0 || (damage.isLocal && this.#retire())))
         throw damage
-      // Ordinary receipts matter only if the session has some, or to a retry, which may have one from a release before sessions.
+      // Ordinary receipts matter only if the session has some, or to a retry, which may have one
+      // from a release before sessions.
       if (elapsedMs === 0 && !session.hasReceipts) return undefined
     }
     return this.#findReceipt(identified) ?? (elapsedMs >= this.#keptMs ? UNKNOWN : undefined)
@@ -176,7 +197,8 @@ export class Receipts {
   }
 
   /**
-   * Records the response for the next entry, which has to include `changes`. `find` and `isInTurn` know it from now on.
+   * Records the response for the next entry, which has to include `changes`. `find` and `isInTurn`
+   * know it from now on.
    * @returns whether the response needed a record; undefined if it has no room
    */
   record(
@@ -199,7 +221,8 @@ export class Receipts {
       answer = { response: NOT_KEPT, capability: undefined }
       bytes = ANSWER.encode(answer)
     }
-    // A deletion gets its receipt even without room. That is bounded, because each deletion needs an object whose creation found room.
+    // A deletion gets its receipt even without room. That is bounded, because each deletion needs
+    // an object whose creation found room.
     const isForced = hasEffect && request.op === 'delete'
     const session = numbered && this.#sessions.get(numbered.session)
     const outcome = numbered && session?.add(numbered, bytes, caller, this.#room, isForced)
@@ -225,7 +248,9 @@ export class Receipts {
     return true
   }
 
-  /** The changes that store what was recorded since the last call. They have to be appended at once. */
+  /**
+   * The changes that store what was recorded since the last call. They have to be appended at once.
+   */
   changes(): Change[] {
     const changes: Change[] = [...this.#recorded]
     this.#recorded.clear()
@@ -288,19 +313,27 @@ export class Receipts {
   }
 }
 
-/** An object that replies later has kept the `capability`, the reply token of one attempt. Its reply cannot reach an attempt with another. */
+/**
+ * An object that replies later has kept the `capability`, the reply token of one attempt. Its reply
+ * cannot reach an attempt with another.
+ */
 function responseFor(caller: Caller, { response, capability }: Answer): ClientResponse {
   return capability === undefined || capability === caller.capability ? response : REPLY_LOST
 }
 
-/** Whether a retry has to get the same response. After a temporary failure, such as BUSY, it is run. */
+/**
+ * Whether a retry has to get the same response. After a temporary failure, such as BUSY, it is run.
+ */
 function isFinal(response: ClientResponse): boolean {
   if (response.ok) return true
   const { code } = response.failure
   return !isTemporary(code) && !NOT_THE_HANDLERS_FAULT.has(code)
 }
 
-/** Whether the response is a large plain value. It has no code, so no attempt at reading it has an effect. */
+/**
+ * Whether the response is a large plain value. It has no code, so no attempt at reading it has an
+ * effect.
+ */
 function isLargeValue(response: ClientResponse): boolean {
   if (!response.ok || response.op !== 'get' || response.usage.instructions > 0) return false
   return response.replies.some(({ value }) => value.length > VALUE_BYTES)

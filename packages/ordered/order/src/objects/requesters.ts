@@ -1,6 +1,8 @@
-// The queries that a leader has accepted and not answered yet. All answers of the service (service.ts) to them go through here.
+// The queries that a leader has accepted and not answered yet. All answers of the service
+// (service.ts) to them go through here.
 //
-// Invariant: a query is answered at most once. At the end of the term all open ones are redirected, and any later answer is dropped.
+// Invariant: a query is answered at most once. At the end of the term all open ones are redirected,
+// and any later answer is dropped.
 import { type Failure, TransitMap } from '@halley/model'
 import { failed, type Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
@@ -42,7 +44,10 @@ export class Requesters {
     if (wasOpen) requester.reply(result)
   }
 
-  /** Answers once a majority has confirmed that this node still leads, so that the result cannot be stale. */
+  /**
+   * Answers once a majority has confirmed that this node still leads, so that the result cannot be
+   * stale.
+   */
   confirm(requester: Requester, result: Result): void {
     this.#leader.afterConfirmation(() => this.answer(requester, result))
   }

@@ -1,5 +1,6 @@
-// Maps the index of a log entry to its position, from which revisions are derived. The position is the index plus an offset.
-// The offset is 0 until an import raises the revisions above those of its source. The index itself cannot jump while the group has several members.
+// Maps the index of a log entry to its position, from which revisions are derived. The position is
+// the index plus an offset. The offset is 0 until an import raises the revisions above those of its
+// source. The index itself cannot jump while the group has several members.
 import type { Change } from '../disk/journal.ts'
 import { stored } from '../disk/layout.ts'
 import { recoveriesOf } from '../groups/epoch.ts'
@@ -12,10 +13,16 @@ const ANCHOR = stored(struct({ epoch: whole(), index: whole(), position: whole(0
 
 type Anchor = TypeOf<typeof ANCHOR>
 
-/** The anchor is written again after this many entries, so that a recovery knows roughly how far the positions had got. */
+/**
+ * The anchor is written again after this many entries, so that a recovery knows roughly how far the
+ * positions had got.
+ */
 const RENEWAL = 2 ** 20
 
-/** How far positions jump at a recovery: as far as the index does (groups/local-groups.ts), plus the entries since the anchor. */
+/**
+ * How far positions jump at a recovery: as far as the index does (groups/local-groups.ts), plus the
+ * entries since the anchor.
+ */
 const RECOVERY = 2 ** 32 + RENEWAL
 
 export class Positions {
@@ -30,7 +37,8 @@ export class Positions {
     const anchor = ANCHOR.tryDecode(view.read(KEYS.anchor))
     this.#epoch = epoch
     if (anchor?.epoch === epoch) this.raise(anchor.index, anchor.position)
-    // A recovery has moved the index up to the wall clock. Keeping the offset would count that distance twice.
+    // A recovery has moved the index up to the wall clock. Keeping the offset would count that
+    // distance twice.
     else if (anchor !== undefined) {
       const recoveries = Math.max(1, recoveriesOf(epoch) - recoveriesOf(anchor.epoch))
       this.raise(last, anchor.position + recoveries * RECOVERY)
@@ -42,7 +50,10 @@ export class Positions {
     return index + this.#offset
   }
 
-  /** The index of the entry with this position. For an entry from before the last raise, it may be a later one. */
+  /**
+   * The index of the entry with this position. For an entry from before the last raise, it may be a
+   * later one.
+   */
   indexOf(position: number): number {
     return Math.min(position, Math.max(position - this.#offset, this.#since))
   }

@@ -1,17 +1,23 @@
 // Reads pages of an object's rows for an operator, without a handler: for listings and exports.
 //
-// An export takes many pages, and has to show rows and state as of one revision while events continue. There are two ways:
+// An export takes many pages, and has to show rows and state as of one revision while events
+// continue. There are two ways:
 //
-// - An export of all objects names a `cut`: a consistent snapshot of the whole cluster, on disk (consistent-snapshots.ts).
-// - Without a cut, the leader keeps a `Snapshot` of the one object in memory: the former values of the rows that have changed since the first page.
+// - An export of all objects names a `cut`: a consistent snapshot of the whole cluster, on disk
+//   (consistent-snapshots.ts).
+// - Without a cut, the leader keeps a `Snapshot` of the one object in memory: the former values of
+//   the rows that have changed since the first page.
 //
 // The request's field `snapshot` says which page it wants:
 //
 //   absent       a page of a listing        reads the current rows
-//   FIRST_PAGE   an export's first page     reads the current rows, and keeps a Snapshot if more pages follow
-//   a revision   an export's later page     reads the Snapshot of that revision, or the current rows if it is lost
+//   FIRST_PAGE   an export's first page     reads the current rows, and keeps a Snapshot if more
+//                                           pages follow
+//   a revision   an export's later page     reads the Snapshot of that revision, or the current
+//                                           rows if it is lost
 //
-// Each page names the revision that it shows. If that is not the one requested, the exporter begins the object again.
+// Each page names the revision that it shows. If that is not the one requested, the exporter begins
+// the object again.
 
 import { exportedRow, spanOfExport } from '@halley/class-model'
 import {
@@ -40,14 +46,20 @@ const FIRST_PAGE = 0
 /** A page ends when it has this many bytes. */
 const PAGE_BYTES = 512 * 1024
 
-/** Snapshots of one group, the bytes of former values in each, and how long one is kept without a read. */
+/**
+ * Snapshots of one group, the bytes of former values in each, and how long one is kept without a
+ * read.
+ */
 const SNAPSHOTS = { count: 4, bytes: 32 * 1024 * 1024, idleMs: 60_000 }
 
 /** What a former value takes in memory besides its bytes. */
 const OVERHEAD_BYTES = 200
 
 interface Snapshot {
-  /** The object at the first page. `dot.counter` is its revision, and `born` tells it from a later object with the same key. */
+  /**
+   * The object at the first page. `dot.counter` is its revision, and `born` tells it from a later
+   * object with the same key.
+   */
   readonly version: Sibling
   /** The current rows, with the former values on top. */
   readonly rows: ChangedAttachments
@@ -82,7 +94,8 @@ export class RowPages {
 
   /** @throws Damaged */
   read(asked: FieldsOf<'rows'>): RowsPage {
-    // If the object is a room, its connections are stored in front of its rows, and exported with them. A span on the wire cannot begin that early.
+    // If the object is a room, its connections are stored in front of its rows, and exported with
+    // them. A span on the wire cannot begin that early.
     const request = asked.snapshot === FIRST_PAGE ? { ...asked, span: spanOfExport() } : asked
     const cut = viewAt(this.#store.view, request.cut)
     return cut === undefined ? this.#readWithoutCut(request) : this.#readCut(cut, request)
@@ -99,10 +112,12 @@ export class RowPages {
     const totals = store.attachmentsOf(current).totals(ROWS_TABLE)
     const rows = snapshot?.rows ?? store.attachmentsOf(current)
     const page = { revision, totals, ...pageOfRows(rows, span, limit) }
-    // False for a listing, and for an export whose snapshot is lost and whose object has changed since.
+    // False for a listing, and for an export whose snapshot is lost and whose object has changed
+    // since.
     const continuesExport = askedRevision === FIRST_PAGE || askedRevision === revision
     if (version === undefined || !continuesExport) return page
-    // An export's last page carries the object's state. Any other page needs a snapshot for the next.
+    // An export's last page carries the object's state. Any other page needs a snapshot for the
+    // next.
     if (page.isLast) return { ...page, record: store.recordOf(version) }
     if (snapshot === undefined) this.#takeSnapshot(version)
     else snapshot.readAt = store.age
@@ -117,7 +132,10 @@ export class RowPages {
     return { revision: version?.dot.counter ?? 0, totals: rows.totals(ROWS_TABLE), ...page, record }
   }
 
-  /** Saves the former values in the object's snapshots. To be called before its attachments, such as rows, change. */
+  /**
+   * Saves the former values in the object's snapshots. To be called before its attachments, such as
+   * rows, change.
+   */
   changing(version: Sibling, changes: readonly AttachmentChange[]): void {
     for (const snapshot of this.#snapshots) {
       if (snapshot.version.born !== version.born) continue

@@ -1,11 +1,16 @@
-// One event of an ordered object at its leader: what the service (service.ts) keeps about it, and the handle that the objects core gets.
+// One event of an ordered object at its leader: what the service (service.ts) keeps about it, and
+// the handle that the objects core gets.
 //
-// Apart from the two fields of `Reading` (event-attachments.ts) and the lists of callbacks, the service sets the fields, in this order:
+// Apart from the two fields of `Reading` (event-attachments.ts) and the lists of callbacks, the
+// service sets the fields, in this order:
 //
-//   admitted   `requester`, `identified`, `isRerun`; or `outboxEvent`, or `ended`. `hasBegun` follows once the event need not wait for its predecessor
-//   read       `refusal`. The handlers then run, and reading attachments sets `readLife` and `damage`
+//   admitted   `requester`, `identified`, `isRerun`; or `outboxEvent`, or `ended`. `hasBegun`
+//              follows once the event need not wait for its predecessor
+//   read       `refusal`. The handlers then run, and reading attachments sets `readLife` and
+//              `damage`
 //   commit     `claim`, `draft`, `indexed`, `sent`, `room`
-//   end        the changes go into the log, and `waiting` is called. `actions` are called when the entry is committed
+//   end        the changes go into the log, and `waiting` is called. `actions` are called when the
+//              entry is committed
 import {
   type Caller,
   type ClientRequest,
@@ -35,9 +40,15 @@ import type { Draft } from './store.ts'
 export type EventRequest =
   ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
 
-/** An event cannot commit yet. No other event of its object runs meanwhile, and its changes will take a log entry of their own. */
+/**
+ * An event cannot commit yet. No other event of its object runs meanwhile, and its changes will
+ * take a log entry of their own.
+ */
 export interface Postponed {
-  /** Calls `retry` once, in a later step of the node, and also if the term ends. The event then offers the same commit again. */
+  /**
+   * Calls `retry` once, in a later step of the node, and also if the term ends. The event then
+   * offers the same commit again.
+   */
   until(retry: () => void): void
 }
 
@@ -50,11 +61,17 @@ export interface OrderedEvent {
   readonly caller: Caller
   /** The object as it is now. */
   read(): ReadObject | Failure
-  /** Takes the event's changes. Unless that is postponed, `end` must follow before any other event of the group continues. */
+  /**
+   * Takes the event's changes. Unless that is postponed, `end` must follow before any other event
+   * of the group continues.
+   */
   commit(commit: Commit): Written
   /** Calls `action` when the event is committed, and not at all if it is discarded. */
   afterwards(action: () => void): void
-  /** Called after the handlers of a batch that began with this event. False if one of them has read damaged rows; it is not known which. */
+  /**
+   * Called after the handlers of a batch that began with this event. False if one of them has read
+   * damaged rows; it is not known which.
+   */
   isBatchSound(): boolean
   /** @param response undefined for a tick that has run */
   end(response: ClientResponse | undefined): void
@@ -79,15 +96,24 @@ export class Run implements OrderedEvent, Reading {
   /** For the event of a connection that leaves. It gets no response if the event is discarded. */
   ended: ((response?: ClientResponse) => void) | undefined
   actions: readonly (() => void)[] = []
-  /** What continues after this event: retries of its request, and successors, which are requests that name it as their predecessor. */
+  /**
+   * What continues after this event: retries of its request, and successors, which are requests
+   * that name it as their predecessor.
+   */
   waiting: readonly (() => void)[] = []
-  /** The receipt of an earlier attempt says only that it had no effect. The event runs again for the response, and fails if it would have one. */
+  /**
+   * The receipt of an earlier attempt says only that it had no effect. The event runs again for the
+   * response, and fails if it would have one.
+   */
   isRerun = false
   /** The event has been passed to the objects core, where it may still be queued. */
   hasBegun = false
   /** Why the event must not run. Such a refusal leaves no receipt. */
   refusal: Failure | undefined
-  /** The id (`born`) of the object whose attachments the event has read, and the damage that it found there. */
+  /**
+   * The id (`born`) of the object whose attachments the event has read, and the damage that it
+   * found there.
+   */
   readLife: string | undefined
   damage: Damaged | undefined
   /** The object's new version, or its removal, which is not in the log yet. */
@@ -143,7 +169,8 @@ export class Run implements OrderedEvent, Reading {
 
   isBatchSound(): boolean {
     const isSound = this.damage === undefined
-    // Each handler of an unsound batch runs again alone, so this event fails only if it reads the damaged row itself.
+    // Each handler of an unsound batch runs again alone, so this event fails only if it reads the
+    // damaged row itself.
     this.damage = undefined
     return isSound
   }
@@ -154,8 +181,9 @@ export class Run implements OrderedEvent, Reading {
 }
 
 /**
- * Whether the event may share the open entry (open-entry.ts) with other calls. Three kinds cannot: sends are numbered by their entries, a
- * consistent snapshot has to see each change before it is made, and a claim must last until its key is in the index.
+ * Whether the event may share the open entry (open-entry.ts) with other calls. Three kinds cannot:
+ * sends are numbered by their entries, a consistent snapshot has to see each change before it is
+ * made, and a claim must last until its key is in the index.
  */
 export function mayShareEntry(
   { request, draft, sent, outboxEvent, claim }: Run,

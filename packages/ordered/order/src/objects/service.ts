@@ -1,19 +1,24 @@
-// Serves the ordered objects of a Raft group for one term of its leader. This file connects the parts that do the work, and hands each query,
-// tick and heartbeat to the right one. A client's request takes this way:
+// Serves the ordered objects of a Raft group for one term of its leader. This file connects the
+// parts that do the work, and hands each query, tick and heartbeat to the right one. A client's
+// request takes this way:
 //
-//   deduplicator.ts    answers a retry from its receipt, or begins an event (run.ts). Timers, messages and rooms begin events too
-//   event-reader.ts    reads the object. packages/dht/objects then runs its handlers, as it does for all objects
+//   deduplicator.ts    answers a retry from its receipt, or begins an event (run.ts). Timers,
+//                      messages and rooms begin events too
+//   event-reader.ts    reads the object. packages/dht/objects then runs its handlers, as it does
+//                      for all objects
 //   event-drafter.ts   checks their changes
 //   event-logger.ts    puts those into a log entry, and responds when that is committed
 //
-// A "cut" is a consistent snapshot of all groups, for an export or a backup. Taking one pauses the group's messages, and so does an import
-// (consistent-snapshots.ts).
+// A "cut" is a consistent snapshot of all groups, for an export or a backup. Taking one pauses the
+// group's messages, and so does an import (consistent-snapshots.ts).
 //
 // Invariants:
-//   1. An event ends as soon as its changes are in an entry, so the object's next event does not wait for the commit. Only its response does. If the
-//      term (term.ts) ends before the commit, the client's node asks the next leader.
-//   2. Several calls can add their changes to one log entry, the open entry (open-entry.ts). The store's view does not show those changes yet. So
-//      `store.seal` appends that entry before any other kind of query, any tick and any heartbeat.
+//   1. An event ends as soon as its changes are in an entry, so the object's next event does not
+//      wait for the commit. Only its response does. If the term (term.ts) ends before the commit,
+//      the client's node asks the next leader.
+//   2. Several calls can add their changes to one log entry, the open entry (open-entry.ts). The
+//      store's view does not show those changes yet. So `store.seal` appends that entry before any
+//      other kind of query, any tick and any heartbeat.
 import {
   type ClientResponse,
   type Failure,
@@ -135,7 +140,9 @@ export class Service {
     this.#logger = new EventLogger(eventParts, this.#drafter)
   }
 
-  /** The store tells the other parts of each change, so that they can add to its entry or act on it. */
+  /**
+   * The store tells the other parts of each change, so that they can add to its entry or act on it.
+   */
   #createStore(): Store {
     return new Store({
       ...this.#init,
@@ -186,14 +193,20 @@ export class Service {
     return this.#term.state === 'leading' && this.#store.clock.isKnown
   }
 
-  /** Like `isServing`, but it looks at the clocks only if the index has instances with lifetimes. A query asks this of every group. */
+  /**
+   * Like `isServing`, but it looks at the clocks only if the index has instances with lifetimes. A
+   * query asks this of every group.
+   */
   servesIndex(id: string): boolean {
     return this.indexes.slotOf(id)?.totals.expiring
       ? this.isServing
       : this.#term.state === 'leading'
   }
 
-  /** Whether the leader serves, and its backlog of uncommitted entries and held responses allows more. */
+  /**
+   * Whether the leader serves, and its backlog of uncommitted entries and held responses allows
+   * more.
+   */
   get #hasCapacity(): boolean {
     return this.isServing && !this.#term.isBacklogFull
   }
@@ -210,8 +223,9 @@ export class Service {
   }
 
   /**
-   * Whether the group can do without frequent heartbeats. Watches, consistent snapshots (cuts) and receipts need them to expire in time.
-   * A timer or a send needs them so that a dead leader is replaced before it is due.
+   * Whether the group can do without frequent heartbeats. Watches, consistent snapshots (cuts) and
+   * receipts need them to expire in time. A timer or a send needs them so that a dead leader is
+   * replaced before it is due.
    */
   get mayQuiesce(): boolean {
     return (
@@ -279,7 +293,8 @@ export class Service {
   }
 
   #serveDelivery(requester: Requester, query: Query<'deliver'>): void {
-    // An import refuses deliveries: a message that left before its pause may be one that the import is about to take back.
+    // An import refuses deliveries: a message that left before its pause may be one that the import
+    // is about to take back.
     if (this.#cuts.isImporting) return this.#requesters.fail(requester, BACKLOG_FULL)
     this.#inbox.receive(query, (delivered) =>
       this.#requesters.confirm(requester, { kind: 'delivered', ...delivered })
@@ -337,7 +352,8 @@ export class Service {
   tick(): void {
     this.#store.seal()
     this.indexes.claims.tick()
-    // A pause stops timers as well as the outbox. During an import, the messages that a timer sends would overtake its object's imported ones.
+    // A pause stops timers as well as the outbox. During an import, the messages that a timer sends
+    // would overtake its object's imported ones.
     if (this.#cuts.isPaused) return
     if (this.#hasCapacity) this.#timers.run()
     if (this.#hasCapacity) this.outbox.tick()

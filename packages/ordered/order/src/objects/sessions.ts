@@ -1,16 +1,20 @@
-// A session is one sender's series of numbered requests (dht/model/src/sessions.ts). This file keeps their responses until the sender has them, which
-// receipts.ts uses in place of one receipt for each request. Each request carries a mark: the sender needs no response below that number.
+// A session is one sender's series of numbered requests (dht/model/src/sessions.ts). This file
+// keeps their responses until the sender has them, which receipts.ts uses in place of one receipt
+// for each request. Each request carries a mark: the sender needs no response below that number.
 //
-// The responses that one entry gives to a session form a page, which also has the session's mark. A page is stored in a numbered slot, and
-// the next page replaces one whose responses are all below the mark:
+// The responses that one entry gives to a session form a page, which also has the session's mark. A
+// page is stored in a numbered slot, and the next page replaces one whose responses are all below
+// the mark:
 //
 //   slot 0   mark 0, responses 0 1 2      ──►   mark 3, responses 5 6       number 2 is refused from now on
 //   slot 1   mark 0, responses 3 4              (unchanged)
 //
-// So one change drops responses and stores the mark that refuses their numbers. A busy session rewrites a few keys, and removes none. Slots
-// belong to a generation, a period of `receiptMs`, and expire with it like receipts. Only the current and the previous generation are read.
+// So one change drops responses and stores the mark that refuses their numbers. A busy session
+// rewrites a few keys, and removes none. Slots belong to a generation, a period of `receiptMs`, and
+// expire with it like receipts. Only the current and the previous generation are read.
 //
-// A session that outgrows its slots continues with ordinary receipts. A page without responses records that, and is never replaced.
+// A session that outgrows its slots continues with ordinary receipts. A page without responses
+// records that, and is never replaced.
 import { type Caller, LruMap, type Numbered, type Source, sourceOf } from '@halley/model'
 import { type Change, numberKey } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
@@ -18,13 +22,16 @@ import { hashedName, KEYS, PAGE } from './format.ts'
 import { OVERHEAD_BYTES, type ReceiptRoom } from './receipt-room.ts'
 import type { Readable } from './view.ts'
 
-/** The most that one session stores in a generation. A leader reads all of it when it meets the session. */
+/**
+ * The most that one session stores in a generation. A leader reads all of it when it meets the
+ * session.
+ */
 export const SESSION_SLOTS = 1_024
 const SESSION_BYTES = 2 * 1024 * 1024
 
 /**
- * Slots and responses that the leaders of all groups keep track of in memory, at about 100 bytes each. A session itself counts as several.
- * Other sessions are read from the state again.
+ * Slots and responses that the leaders of all groups keep track of in memory, at about 100 bytes
+ * each. A session itself counts as several. Other sessions are read from the state again.
  */
 const CACHED_ITEMS = 500_000
 const SESSION_ITEMS = 8
@@ -53,7 +60,9 @@ class Session {
   readonly #view: Readable
   readonly #prefix: string
   readonly #pageOf = new Map<number, Page>()
-  /** The pages with responses that may be needed, oldest first, and those whose slots can be reused. */
+  /**
+   * The pages with responses that may be needed, oldest first, and those whose slots can be reused.
+   */
   readonly #needed: Page[] = []
   readonly #free: Page[] = []
   #slots = 0
@@ -92,8 +101,9 @@ class Session {
   }
 
   /**
-   * Adds a response to the page of the next log entry, which takes a free slot or else a new one. `outgrown`: the session is full. `refused`: `room`, the
-   * node's disk quota for receipts, has too little left for the caller's address. A deletion (`isForced`) is never refused.
+   * Adds a response to the page of the next log entry, which takes a free slot or else a new one.
+   * `outgrown`: the session is full. `refused`: `room`, the node's disk quota for receipts, has too
+   * little left for the caller's address. A deletion (`isForced`) is never refused.
    */
   add(
     { number, mark }: Numbered,

@@ -1,6 +1,7 @@
-// Deduplicates the source code of a Raft group's objects. Each distinct source is stored once, with a reference count, and objects name it
-// by an id (format.ts has the keys). These keys sort before the objects, so even a partial snapshot, from which a recovery may continue,
-// has the code of all its objects.
+// Deduplicates the source code of a Raft group's objects. Each distinct source is stored once, with
+// a reference count, and objects name it by an id (format.ts has the keys). These keys sort before
+// the objects, so even a partial snapshot, from which a recovery may continue, has the code of all
+// its objects.
 import { type Code, idOfCode, LruMap, type Sibling } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { BYTES, CODE, HIGHEST_SUM, KEYS, readVersion } from './format.ts'
@@ -68,7 +69,10 @@ export class Codes {
     ]
   }
 
-  /** A damaged number counts as the highest. The code then stays for good, since some object may need it. */
+  /**
+   * A damaged number counts as the highest. The code then stays for good, since some object may
+   * need it.
+   */
   #uses(id: string): number {
     return BYTES.tryDecode(this.#view.read(KEYS.uses + id)) ?? HIGHEST_SUM
   }

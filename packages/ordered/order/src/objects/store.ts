@@ -1,15 +1,18 @@
-// The ordered objects of one Raft group, as its leader reads and writes them. The group's state is a sorted map of keys (format.ts), and a log
-// entry is a list of changes to that map. This file turns the write of an object into such changes:
+// The ordered objects of one Raft group, as its leader reads and writes them. The group's state is
+// a sorted map of keys (format.ts), and a log entry is a list of changes to that map. This file
+// turns the write of an object into such changes:
 //
 //   Draft ──► roomFailure ──► append              the write gets a log entry of its own
 //                  └────────► join ──► seal       calls share the open entry (open-entry.ts), until `seal` appends it to the log
 //
-// `roomFailure` checks the storage limits. The position of the entry gives the object's revision (revisions.ts).
+// `roomFailure` checks the storage limits. The position of the entry gives the object's revision
+// (revisions.ts).
 //
-// Reads go through the `view`, which includes the changes of uncommitted entries. They throw Damaged if the stored data is corrupt.
+// Reads go through the `view`, which includes the changes of uncommitted entries. They throw
+// Damaged if the stored data is corrupt.
 //
-// An object's "life" lasts from its creation to its deletion, and has the id `born`. Its "attachments" are the keyed values that are stored
-// beside its state, such as its rows.
+// An object's "life" lasts from its creation to its deletion, and has the id `born`. Its
+// "attachments" are the keyed values that are stored beside its state, such as its rows.
 
 import { hasConnections, hasExportedRows } from '@halley/class-model'
 import {
@@ -77,13 +80,19 @@ export interface StoreInit extends LeaderParts {
   readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
   /** The changes that store the receipts (receipts.ts) of the requests since the last entry. */
   readonly recorded: () => Change[]
-  /** An entry is about to change these attachments: keyed values beside the object's state, such as its rows. */
+  /**
+   * An entry is about to change these attachments: keyed values beside the object's state, such as
+   * its rows.
+   */
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
   /** The former values that an entry with these changes has to save for consistent snapshots. */
   readonly preserve: (changes: readonly Change[]) => readonly Change[]
   /** Adds the changes of indexes to those of an entry that changes the object. */
   readonly index: (changes: Change[], change: Draft) => void
-  /** An entry has deleted the object, or an import has replaced it. `before` and `after` are the ids of the lives. */
+  /**
+   * An entry has deleted the object, or an import has replaced it. `before` and `after` are the ids
+   * of the lives.
+   */
   readonly replaced: (key: Key, before: string | undefined, after: string | undefined) => void
   /** An entry has changed the object. `dueAt`: when it has to be woken next. */
   readonly changed: (key: Key, dueAt: Millis | undefined) => void
@@ -96,7 +105,10 @@ export interface Draft {
   readonly after: Sibling | undefined
   /** Changes of the attachments of `after`. */
   readonly attached?: readonly AttachmentChange[] | undefined
-  /** An import collects rows in a hidden object (imports.ts). The draft removes that object, and `after` takes over its id and its rows. */
+  /**
+   * An import collects rows in a hidden object (imports.ts). The draft removes that object, and
+   * `after` takes over its id and its rows.
+   */
   readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
 }
 
@@ -114,7 +126,9 @@ export class Store {
   #mayHaveGarbage = true
   /** Bytes from `count` that no entry has recorded yet. */
   #uncounted = 0
-  /** A draft is checked for room before it is appended, and its attachments are looked up only once. */
+  /**
+   * A draft is checked for room before it is appended, and its attachments are looked up only once.
+   */
   readonly #attaching = new WeakMap<Draft, Attaching>()
 
   constructor(init: StoreInit) {
@@ -129,8 +143,9 @@ export class Store {
   }
 
   /**
-   * Estimates the group's age (how long it has had leaders, group-clock.ts) from the newest receipt, if the stored age is damaged. Beginning at 0 again would
-   * hide all receipts, and retries would run twice.
+   * Estimates the group's age (how long it has had leaders, group-clock.ts) from the newest
+   * receipt, if the stored age is damaged. Beginning at 0 again would hide all receipts, and
+   * retries would run twice.
    */
   #ageOfReceipts(): Millis {
     let generation = 0
@@ -147,7 +162,10 @@ export class Store {
     return this.clock.age
   }
 
-  /** The object as it is now. If its lifetime is over, it is removed by an entry, so that no later leader can show it again. */
+  /**
+   * The object as it is now. If its lifetime is over, it is removed by an entry, so that no later
+   * leader can show it again.
+   */
   load(key: Key): Sibling | undefined {
     const version = this.#stored(key)
     if (version?.expiresAt === undefined || version.expiresAt > this.time) return version
@@ -169,7 +187,10 @@ export class Store {
     return version === undefined ? NO_ATTACHMENTS : attachmentsIn(this.view, version.born)
   }
 
-  /** Collects garbage: removes some attachments of objects that are gone. Returns how many keys that takes. */
+  /**
+   * Collects garbage: removes some attachments of objects that are gone. Returns how many keys that
+   * takes.
+   */
   sweep(): number {
     const next = this.#mayHaveGarbage ? nextSweep(this.view) : undefined
     if (next !== undefined) this.append(next)
@@ -177,7 +198,10 @@ export class Store {
     return next?.length ?? 0
   }
 
-  /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
+  /**
+   * The object as the objects core expects it. An absent object has the revision of its group, so
+   * that revisions only grow.
+   */
   recordOf(version: Sibling | undefined): ObjectRecord {
     const context: Record<Actor, number> = {}
     context[version?.dot.actor ?? this.#init.actor] =
@@ -223,7 +247,9 @@ export class Store {
     return this.#init.log.last.index + (this.#open?.length ?? 0)
   }
 
-  /** Adds bytes that belong to no object to the group's storage usage. The next entry records them. */
+  /**
+   * Adds bytes that belong to no object to the group's storage usage. The next entry records them.
+   */
   count(bytes: number): void {
     this.#uncounted += bytes
   }
@@ -241,14 +267,16 @@ export class Store {
 
   /**
    * Appends one entry to the log.
-   * @param changes the entry's changes. The clocks, and the changes of indexes and consistent snapshots, are added to this array
+   * @param changes the entry's changes. The clocks, and the changes of indexes and consistent
+   *   snapshots, are added to this array
    * @param objects the objects that the entry changes
    * @param draft given if the view does not have its changes yet
    */
   #append(changes: Change[], objects: readonly Draft[], draft?: Draft): void {
     const { leader, log, index, preserve, changing } = this.#init
     changes.unshift([KEYS.clocks, CLOCKS.encode({ time: this.time, age: this.age })])
-    // The anchor records the offset between log indexes and positions. Only some entries have to store it (revisions.ts).
+    // The anchor records the offset between log indexes and positions. Only some entries have to
+    // store it (revisions.ts).
     const anchor = this.#positions.change(log.last.index + 1)
     if (anchor !== undefined) changes.splice(1, 0, anchor)
     for (let at = 0; at < objects.length; at++) index(changes, objects[at] as Draft)
@@ -270,7 +298,9 @@ export class Store {
 
   readonly #announce = ({ key, after }: Draft): void => this.#init.changed(key, wakeTime(after))
 
-  /** The size of an entry after the draft is added to it, without indexes and consistent snapshots. */
+  /**
+   * The size of an entry after the draft is added to it, without indexes and consistent snapshots.
+   */
   sizeWith(draft: Draft | undefined, before: EntrySize): EntrySize {
     if (draft === undefined) return before
     return sizeOf([this.#objectChange(draft.key, draft.after), ...this.#changes(draft)], before)
@@ -282,9 +312,11 @@ export class Store {
   }
 
   /**
-   * Like `append`, but the call joins the open entry, or opens one. Not allowed while the group keeps a consistent snapshot.
+   * Like `append`, but the call joins the open entry, or opens one. Not allowed while the group
+   * keeps a consistent snapshot.
    *
-   * @param draft has its version from `next`, and must neither delete the object nor change its code. Required for the entry's first call
+   * @param draft has its version from `next`, and must neither delete the object nor change its
+   *   code. Required for the entry's first call
    * @param committed is called when the entry is committed
    * @param recordedBytes what the call adds to `recorded`
    * @param indexed the most that the call changes in indexes
@@ -314,7 +346,8 @@ export class Store {
     const { leader, recorded } = this.#init
     const { held } = open
     this.#open = undefined
-    // Each call of one instance needs its own revision, and so its own log index. Empty entries fill the earlier indexes (open-entry.ts).
+    // Each call of one instance needs its own revision, and so its own log index. Empty entries
+    // fill the earlier indexes (open-entry.ts).
     for (let empty = 1; empty < open.length; empty++) leader.append([])
     const changes = recorded()
     if (open.changes !== undefined) for (const change of open.changes) changes.push(change)
@@ -325,8 +358,8 @@ export class Store {
   }
 
   /**
-   * A failure if the draft exceeds a storage limit or the free disk space. Otherwise its growth is charged, also to the `visitor`: the user or
-   * address behind a web page's request.
+   * A failure if the draft exceeds a storage limit or the free disk space. Otherwise its growth is
+   * charged, also to the `visitor`: the user or address behind a web page's request.
    * @param replaced an object that the draft is going to replace, and whose room it may use already
    * @param indexBytes by how much the draft grows indexes
    */
@@ -360,10 +393,13 @@ export class Store {
   }
 
   /**
-   * Checks the storage limits, and if they hold, charges the growth. A limit applies to a counter's sum over this group and the node's others (`elsewhere`).
-   * @param growths the added bytes by counter: `KEYS.usage` counts all objects, and the same key with an owning node's id counts those of that node
+   * Checks the storage limits, and if they hold, charges the growth. A limit applies to a counter's
+   * sum over this group and the node's others (`elsewhere`).
+   * @param growths the added bytes by counter: `KEYS.usage` counts all objects, and the same key
+   *   with an owning node's id counts those of that node
    * @param freed the same, but negative, for an object that is about to be replaced
-   * @param isOwn one of Halley's own objects, which may use its group's share at a full node, so that a class can still be removed
+   * @param isOwn one of Halley's own objects, which may use its group's share at a full node, so
+   *   that a class can still be removed
    */
   #limitFailure(
     growths: ReadonlyMap<string, number>,
@@ -375,7 +411,8 @@ export class Store {
     for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
-      // The cached bound (usage-bounds.ts) usually shows that there is room. Only otherwise are the counters of all groups read.
+      // The cached bound (usage-bounds.ts) usually shows that there is room. Only otherwise are the
+      // counters of all groups read.
       const free = allowed - usage.of(key, now())
       if (growth <= 0) continue
       if (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free)))
@@ -403,7 +440,10 @@ export class Store {
     return undefined
   }
 
-  /** One page of the group's objects, from the current state or from the consistent snapshot `listing.cut`. */
+  /**
+   * One page of the group's objects, from the current state or from the consistent snapshot
+   * `listing.cut`.
+   */
   list(listing: Listing): Page {
     const expired: Draft[] = []
     const earlier = viewAt(this.view, listing.cut)
@@ -468,7 +508,8 @@ export class Store {
     const bytes = this.view.read(KEYS.object + name)
     const version = bytes === undefined ? undefined : readVersion(this.#codes, bytes)
     this.#cache.set(key, version)
-    // Restores a missing key for the object's wake time. A recovery may have continued from a partial Raft snapshot, which had only the object.
+    // Restores a missing key for the object's wake time. A recovery may have continued from a
+    // partial Raft snapshot, which had only the object.
     const due = wakeTime(version)
     const wake = due === undefined ? undefined : KEYS.timer + numberKey(due) + name
     if (wake !== undefined && this.view.read(wake) === undefined) {
@@ -492,7 +533,8 @@ export class Store {
     const { key, before, after, staged } = draft
     if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return []
     const changes = [...this.#attachingOf(draft).changes]
-    // An object that gets connections, by a join or an import, is marked as a room, so that the next leader finds them.
+    // An object that gets connections, by a join or an import, is marked as a room, so that the
+    // next leader finds them.
     const joins = draft.attached?.some(
       ([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE
     )
@@ -558,7 +600,9 @@ export class Store {
   }
 }
 
-/** The growth of a draft that changes nothing but the state and the lifetime, and keeps their size. */
+/**
+ * The growth of a draft that changes nothing but the state and the lifetime, and keeps their size.
+ */
 const NO_GROWTH: ReadonlyMap<string, number> = new Map()
 
 /** A quick test, which may miss versions of the same size. */

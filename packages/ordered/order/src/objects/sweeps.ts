@@ -1,7 +1,9 @@
-// Paces the removal of expired receipts and other garbage in all groups that a node leads. The receipts of ten minutes expire together, in all
-// groups at about the same time, and removing them in one step would freeze the node. So the sweeps take turns, one log entry at a time.
+// Paces the removal of expired receipts and other garbage in all groups that a node leads. The
+// receipts of ten minutes expire together, in all groups at about the same time, and removing them
+// in one step would freeze the node. So the sweeps take turns, one log entry at a time.
 //
-// Unlike the work on indexes (../indexes/background.ts), sweeps do not slow down under load, because load is what makes the garbage.
+// Unlike the work on indexes (../indexes/background.ts), sweeps do not slow down under load,
+// because load is what makes the garbage.
 import type { Millis } from '@halley/model'
 
 /** Appends at most one entry of removals, and returns how many keys it removes. */

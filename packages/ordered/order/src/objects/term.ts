@@ -1,14 +1,19 @@
-// What the leader of a Raft group can take on in its term, and when it leaves a request to the next leader: because its disk is full, its
-// data is damaged, or its limits are lower than another member's. All parts of the service (service.ts) ask here.
+// What the leader of a Raft group can take on in its term, and when it leaves a request to the next
+// leader: because its disk is full, its data is damaged, or its limits are lower than another
+// member's. All parts of the service (service.ts) ask here.
 //
-// Invariants: the state `over` is final. A request that fails with `ELSEWHERE` is sent again, and its client never sees that failure.
+// Invariants: the state `over` is final. A request that fails with `ELSEWHERE` is sent again, and
+// its client never sees that failure.
 import type { Failure, NodeId, ReadObject } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { allVoters, type Members, nodeOf } from '../raft/members.ts'
 import type { LeaderParts } from '../shared-parts.ts'
 
-/** Responses and uncommitted bytes beyond which requests are refused. They pile up while the majority is slow or out of reach. */
+/**
+ * Responses and uncommitted bytes beyond which requests are refused. They pile up while the
+ * majority is slow or out of reach.
+ */
 const HELD_ANSWERS = 2_000
 const UNCOMMITTED_BYTES = 16 * 1024 * 1024
 
@@ -38,7 +43,9 @@ export const DAMAGED: Failure = {
 }
 
 export interface TermParts extends LeaderParts {
-  /** An event has failed with this code. Returns whether a member with higher limits will take over. */
+  /**
+   * An event has failed with this code. Returns whether a member with higher limits will take over.
+   */
   readonly refused: (code: string) => boolean
 }
 
@@ -114,10 +121,14 @@ export class Term {
     return isHandingOver ? ELSEWHERE : DISK_FULL
   }
 
-  /** Whether a failed event is to be discarded and run again. If a member has higher limits, this begins the handover to it. */
+  /**
+   * Whether a failed event is to be discarded and run again. If a member has higher limits, this
+   * begins the handover to it.
+   */
   isForNextLeader(failure: Failure): boolean {
     if (failure === ELSEWHERE) return true
-    // A failure that a method has thrown can have any code, so it says nothing about this node's limits.
+    // A failure that a method has thrown can have any code, so it says nothing about this node's
+    // limits.
     if (failure.details?.method !== undefined) return false
     return this.#parts.refused(failure.code)
   }
@@ -132,7 +143,8 @@ export class Term {
   }
 
   /**
-   * Handles damaged data. If another member may have it intact, this leader leaves the group, and the request is sent again.
+   * Handles damaged data. If another member may have it intact, this leader leaves the group, and
+   * the request is sent again.
    * @throws `error` itself unless it is Damaged
    */
   retireFor(error: unknown): Failure {

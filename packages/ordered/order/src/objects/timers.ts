@@ -1,10 +1,13 @@
-// Wakes the ordered objects of a Raft group whose timers are due or whose lifetimes have ended. Only the leader does this, and the changes
-// of a timer's run (a tick) and its next due time are one log entry. So a tick commits once.
+// Wakes the ordered objects of a Raft group whose timers are due or whose lifetimes have ended.
+// Only the leader does this, and the changes of a timer's run (a tick) and its next due time are
+// one log entry. So a tick commits once.
 //
-// The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at
-// the end of the pass, and is tried again a little later without holding up the others.
+// The leader goes through the due objects in passes. An object whose tick could not run, for
+// example for lack of budget, is still due at the end of the pass, and is tried again a little
+// later without holding up the others.
 //
-// The group's state has a key `w TIME KEY` for each object that has to be woken (format.ts), so a pass scans these keys in order of time.
+// The group's state has a key `w TIME KEY` for each object that has to be woken (format.ts), so a
+// pass scans these keys in order of time.
 import { type Key, keyText, type Millis, orderedKey, under } from '@halley/model'
 import { keyNumber, NUMBER_KEY_BYTES } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -31,7 +34,10 @@ export class Timers {
     this.#tick = tick
   }
 
-  /** In how many milliseconds `run` is due. A pass continues when half of its ticks in flight have ended. */
+  /**
+   * In how many milliseconds `run` is due. A pass continues when half of its ticks in flight have
+   * ended.
+   */
   get dueIn(): Millis {
     if (this.#cursor === undefined) return this.#nextAt - this.#store.time
     return this.#running.size <= CONCURRENCY / 2 ? 0 : Number.POSITIVE_INFINITY
@@ -72,12 +78,16 @@ export class Timers {
     return names
   }
 
-  /** Runs the tick for this key of a wake time (format.ts), or removes the key if the object is no longer due at that time. */
+  /**
+   * Runs the tick for this key of a wake time (format.ts), or removes the key if the object is no
+   * longer due at that time.
+   */
   #wake(name: string): void {
     const store = this.#store
     const key = orderedKey(keyText(name.slice(KEYS.timer.length + NUMBER_KEY_BYTES)))
     if (this.#running.has(key)) return
-    // Loading removes an object that has expired. A damaged one is reported when a client asks for it.
+    // Loading removes an object that has expired. A damaged one is reported when a client asks for
+    // it.
     const found = unlessDamaged(() => ({ version: store.load(key) }))
     if (found === undefined) return
     if (wakeTime(found.version) === keyNumber(name, KEYS.timer.length)) {

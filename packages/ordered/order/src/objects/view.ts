@@ -1,7 +1,8 @@
-// The state of a Raft group as its leader sees it: what is on the disk, with every later entry of the log on top, committed or not.
+// The state of a Raft group as its leader sees it: what is on the disk, with every later entry of
+// the log on top, committed or not.
 //
-// So the next event of an object need not wait for the commit of the last one. Answers do wait (raft/leader.ts), and if the leader loses its
-// term, this view is thrown away with them.
+// So the next event of an object need not wait for the commit of the last one. Answers do wait
+// (raft/leader.ts), and if the leader loses its term, this view is thrown away with them.
 import { SortedChanges, type Span } from '@halley/model'
 import type { Change, Pair } from '../disk/journal.ts'
 import type { Log } from '../raft/log.ts'

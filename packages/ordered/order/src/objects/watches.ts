@@ -1,14 +1,19 @@
-// The leader's side of watching an ordered object (../origin/watchers.ts). A watch is a long poll: it names the revision that its node has
-// seen, and is answered when the object has another one, or after `POLL_MS`.
+// The leader's side of watching an ordered object (../origin/watchers.ts). A watch is a long poll:
+// it names the revision that its node has seen, and is answered when the object has another one, or
+// after `POLL_MS`.
 //
-// Invariants: no watch learns of a revision before that is committed. The polls are in the order of their deadlines.
+// Invariants: no watch learns of a revision before that is committed. The polls are in the order of
+// their deadlines.
 import type { Key, Millis } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
 import { POLL_MS } from '../questions.ts'
 import type { ServiceParts } from './parts.ts'
 import type { Requester } from './requesters.ts'
 
-/** Watches that wait. Further ones get no response, so that their nodes read the object every few seconds. */
+/**
+ * Watches that wait. Further ones get no response, so that their nodes read the object every few
+ * seconds.
+ */
 const POLLS = 20_000
 
 /** The watches of one key, which share the deadline of the first. */

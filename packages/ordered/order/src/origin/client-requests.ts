@@ -1,6 +1,8 @@
-// Hands the ordered requests of this node's clients to the router. A request without an id gets one, so that the router can safely retry it.
-// The ids are numbers in a session (objects/sessions.ts), and the node has one session for each group. With a single session, a request that waits for a
-// group without a leader would keep all other groups from dropping their stored answers.
+// Hands the ordered requests of this node's clients to the router. A request without an id gets
+// one, so that the router can safely retry it. The ids are numbers in a session
+// (objects/sessions.ts), and the node has one session for each group. With a single session, a
+// request that waits for a group without a leader would keep all other groups from dropping their
+// stored answers.
 import {
   type Attempt,
   type Caller,
@@ -34,7 +36,8 @@ export class ClientRequests {
     given: Caller,
     done: (response: ClientResponse) => void
   ): () => void {
-    // An emitted call (sent through a room, without waiting for a response) is never retried, so it needs no id.
+    // An emitted call (sent through a room, without waiting for a response) is never retried, so it
+    // needs no id.
     const isEmit = given.connection?.event === 'emit'
     const own = isEmit || given.attempt !== undefined ? undefined : this.#ownAttempt(request.key)
     const attempt = isEmit ? undefined : (given.attempt ?? own?.attempt)

@@ -1,14 +1,16 @@
-// Routes the queries of this node's clients to the leaders of their groups, and retries each until it is answered or times out.
-// Every request has an id, so sending it twice is harmless (objects/receipts.ts).
+// Routes the queries of this node's clients to the leaders of their groups, and retries each until
+// it is answered or times out. Every request has an id, so sending it twice is harmless
+// (objects/receipts.ts).
 //
 //   no leader known ──find──► the group's preference list, its last known members, the maker
 //         ▲                      │ the leader answers: ask it
 //         │                      │ only a follower answers, and hears the leader: ask through that follower
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
-// A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
-// The maker (`creator`) is the node that generated the cluster's id (groups/creation.ts). The group set is the record that the groups were created, and
-// says how many there are. A query is a client's request, or any other question for a leader (../questions.ts).
+// A node that knows nothing of a group says just that. Only a leader can say that an object does
+// not exist. The maker (`creator`) is the node that generated the cluster's id
+// (groups/creation.ts). The group set is the record that the groups were created, and says how many
+// there are. A query is a client's request, or any other question for a leader (../questions.ts).
 import {
   type Failure,
   type Key,
@@ -62,7 +64,10 @@ export interface Pending {
   inDoubt: number
   /** The last refusal that did not end the query, because another sending was in doubt. */
   refusal?: Failure
-  /** Set if the query timed out just after this node was paused. It then waits a little longer, to learn the state of its group. */
+  /**
+   * Set if the query timed out just after this node was paused. It then waits a little longer, to
+   * learn the state of its group.
+   */
   extendedAt?: Millis
   /** The node that the query was last sent to, unless it has refused the query. */
   sentTo: NodeId | undefined
@@ -84,13 +89,19 @@ interface Route {
   readonly seenAt: Map<NodeId, Millis>
   /** When the group last showed that it has a majority. */
   majorityAt: Millis
-  /** Where queries go: the leader (`isDirect`), or a follower that passes them on. `heardAt` is when that node last answered. */
+  /**
+   * Where queries go: the leader (`isDirect`), or a follower that passes them on. `heardAt` is when
+   * that node last answered.
+   */
   via: NodeId | undefined
   isDirect: boolean
   heardAt: Millis
   /** When the line to that node was last reported as slow. */
   delayedAt: Millis
-  /** A follower that could pass queries on, because it hears the leader while this node does not. `since`, `at`: the first and last such report. */
+  /**
+   * A follower that could pass queries on, because it hears the leader while this node does not.
+   * `since`, `at`: the first and last such report.
+   */
   relay: { readonly node: NodeId; readonly since: Millis; readonly at: Millis } | undefined
   findAt: Millis
   findMs: number
@@ -168,7 +179,10 @@ export class Router {
     }
   }
 
-  /** The node has abandoned its group set. The queries fail, because a watch, for one, names a revision of those groups. */
+  /**
+   * The node has abandoned its group set. The queries fail, because a watch, for one, names a
+   * revision of those groups.
+   */
   abandoned(): void {
     const waiting = [...this.#routes.values()].flatMap(({ pending }) => [...pending.values()])
     this.#routes.clear()
@@ -179,7 +193,8 @@ export class Router {
 
   /**
    * Asks all nodes that may know the group. `asked` is told each of them.
-   * `creates`: a client waits, so the groups should be created if there are none. `stray`: this node's member of the group, if it hears no leader.
+   * `creates`: a client waits, so the groups should be created if there are none. `stray`: this
+   * node's member of the group, if it hears no leader.
    */
   find(
     group: number,
@@ -229,7 +244,8 @@ export class Router {
     if (voters.length > 0)
       route.members = leader === undefined ? voters : [...new Set([leader, ...voters])]
     if (leading?.isServing) return this.led(group, epoch, term, from)
-    // The sender does not serve. Three cases: it knows no other leader, it is this node's relay already, or it could become the relay.
+    // The sender does not serve. Three cases: it knows no other leader, it is this node's relay
+    // already, or it could become the relay.
     if (leader === undefined || leader === from) {
       if (from === route.via) this.#lose(route)
       if (leader === from) route.relay = undefined
@@ -241,7 +257,10 @@ export class Router {
     }
   }
 
-  /** Notes whether the group has a majority: by the leader's report, or else because a majority answers this node and will elect one. */
+  /**
+   * Notes whether the group has a majority: by the leader's report, or else because a majority
+   * answers this node and will elect one.
+   */
   #noteMajority(route: Route, { member, term, members, leading }: GroupStatus): void {
     const now = this.#init.now()
     const { answeredAt } = route
@@ -269,7 +288,8 @@ export class Router {
 
   answered(from: NodeId, { id, result }: GroupMessageOf<'answer'>): void {
     const sending = this.#byId.get(id)
-    // Only the node that was asked may answer, since ids are easy to guess. This node itself answers a query that cannot be sent.
+    // Only the node that was asked may answer, since ids are easy to guess. This node itself
+    // answers a query that cannot be sent.
     if (sending === undefined || (from !== sending.to && from !== this.#init.self)) return
     const { pending } = sending
     const { route, ids, query } = pending
@@ -288,8 +308,9 @@ export class Router {
       if (result.kind !== 'response' || result.response.ok) route.majorityAt = route.heardAt
     }
     const mayAct = query.kind === 'request' && mayTakeEffect(query.request)
-    // Without a receipt, this answer says nothing about another sending, which could still take effect. So a failure is only noted for the timeout,
-    // and a success ends the query only if it answers the latest sending.
+    // Without a receipt, this answer says nothing about another sending, which could still take
+    // effect. So a failure is only noted for the timeout, and a success ends the query only if it
+    // answers the latest sending.
     if (mayAct && result.kind === 'response' && !result.isRecorded && pending.inDoubt > 1) {
       if (!result.response.ok) pending.refusal = result.response.failure
       if (!isLatest || !result.response.ok) return void pending.inDoubt--
@@ -302,7 +323,10 @@ export class Router {
     for (const route of this.#routes.values()) if (route.via === node) this.#lose(route)
   }
 
-  /** Messages to or from a node wait behind other bytes. That is no silence, and to send its queries again would only fill the line. */
+  /**
+   * Messages to or from a node wait behind other bytes. That is no silence, and to send its queries
+   * again would only fill the line.
+   */
   delayed(node: NodeId, now: Millis): void {
     for (const route of this.#routes.values()) if (route.via === node) route.delayedAt = now
   }
@@ -325,7 +349,10 @@ export class Router {
     for (const route of this.#routes.values()) if (route.pending.size > 0) this.#check(route)
   }
 
-  /** Times out or resends the group's queries. If the leader is silent, looks for it again, and switches to a follower that can reach it. */
+  /**
+   * Times out or resends the group's queries. If the leader is silent, looks for it again, and
+   * switches to a follower that can reach it.
+   */
   #check(route: Route): void {
     const now = this.#init.now()
     const isDelayed = now - route.delayedAt < DELAYED_MS
@@ -343,7 +370,8 @@ export class Router {
     }
     if (route.pending.size === 0) return
     const hasRequests = Number.isFinite(oldest)
-    // The leader's silence counts from the oldest request at the earliest. Long polls are answered rarely, so they allow a longer one.
+    // The leader's silence counts from the oldest request at the earliest. Long polls are answered
+    // rarely, so they allow a longer one.
     const silence =
       now - (hasRequests ? Math.max(oldest, route.heardAt) : route.heardAt + 2 * IDLE_MS)
     if (route.via !== undefined && (silence < SILENCE_MS || isDelayed))
@@ -367,8 +395,9 @@ export class Router {
   }
 
   /**
-   * Every node with a query seeks a silent leader several times a second, which would flood the group's whole preference list. So the first attempts
-   * ask only the known members, and so do the later ones while a majority of those answers.
+   * Every node with a query seeks a silent leader several times a second, which would flood the
+   * group's whole preference list. So the first attempts ask only the known members, and so do the
+   * later ones while a majority of those answers.
    */
   #seekLeader({ group, epoch, members, voters, answeredAt, findMs }: Route): void {
     const { now, send } = this.#init
@@ -389,16 +418,19 @@ export class Router {
   #timeoutMs(query: Query): Millis {
     const { kind } = query
     const { options } = this.#init
-    // The timeout is short, because the query can only succeed if this node is about to meet another.
+    // The timeout is short, because the query can only succeed if this node is about to meet
+    // another.
     if (this.#isTooLonely) return Math.min(options.requestTimeoutMs, 2_000)
-    // The timeout is short, because a room is stalled until a lost poll or announcement is repeated.
+    // The timeout is short, because a room is stalled until a lost poll or announcement is
+    // repeated.
     if (kind === 'listen' || kind === 'announce') return LISTEN_MS + 1_500
     return isLongPoll(query) ? POLL_MS + 3_000 : options.requestTimeoutMs
   }
 
   /**
-   * A node that has never had a peer creates no groups, unless it is meant to be alone. It may be the first node of an existing cluster,
-   * back on an empty disk, and would say that none of that cluster's objects exist.
+   * A node that has never had a peer creates no groups, unless it is meant to be alone. It may be
+   * the first node of an existing cluster, back on an empty disk, and would say that none of that
+   * cluster's objects exist.
    */
   get #isTooLonely(): boolean {
     const { self, options, groupSet, creationFacts } = this.#init
@@ -463,7 +495,9 @@ export class Router {
     return { ...query, caller: { ...query.caller, attempt: { ...attempt, elapsedMs } } }
   }
 
-  /** Whether the group lacks a leader although most members run, and this one cannot store its vote. */
+  /**
+   * Whether the group lacks a leader although most members run, and this one cannot store its vote.
+   */
   #isDiskAtFault({ route: { via, members, seenAt }, since }: Pending): boolean {
     const { self, options, groupSet, creationFacts } = this.#init
     if (this.#unwrittenAt < since || via !== undefined || this.#isTooLonely) return false
@@ -478,11 +512,13 @@ export class Router {
   #failure(pending: Pending): Failure {
     const { query, route, inDoubt, refusal, since, extendedAt = Number.POSITIVE_INFINITY } = pending
     const { groupSet, missing, options, now } = this.#init
-    // Only clients' requests get this failure. An export would take STORAGE_FAILED to mean that one object is damaged, and continue without it.
+    // Only clients' requests get this failure. An export would take STORAGE_FAILED to mean that one
+    // object is damaged, and continue without it.
     if (query.kind === 'request' && this.#isDiskAtFault(pending))
       return withOutcome(UNWRITABLE, inDoubt > 0)
     if (groupSet() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
-    // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.
+    // A leader takes an election timeout to notice that a member is gone, so earlier signs of a
+    // majority prove nothing.
     const hasMajority =
       route.majorityAt >= Math.max(since + options.electionMs, now() - 2 * options.electionMs)
     // A node that was paused again, and has heard nobody, knows nothing.
@@ -586,7 +622,10 @@ function unfounded(missing: readonly NodeId[]): Failure {
   return { code: 'FOUNDER_UNREACHABLE', message }
 }
 
-/** The group has its majority, but has not answered in time. Clients retry both failures with the same id. */
+/**
+ * The group has its majority, but has not answered in time. Clients retry both failures with the
+ * same id.
+ */
 function late(group: number, allowed: number, isInDoubt: boolean): Failure {
   const what = `group ${group} of the ordered objects has its majority, but it or the object is too busy to answer in time`
   const details = { group, allowed }

@@ -1,9 +1,11 @@
-// A status poll asks the nodes for the state of all Raft groups. It is read-only, and is used for `halley health`, for listings, and before
-// the groups are first created or forcibly recovered.
+// A status poll asks the nodes for the state of all Raft groups. It is read-only, and is used for
+// `halley health`, for listings, and before the groups are first created or forcibly recovered.
 //
-// `router.find` asks all nodes that may know a group, and each answers with a message `found`. Only the leader's status has `leading`.
-// A member's id is its node's id and a random number that is stored with the log. So a node that has lost its disk answers, but not as that member.
-// A member is `current` if it answers and has the log, `behind` while it catches up, `silent` without an answer, and `lost` if its node no longer has it.
+// `router.find` asks all nodes that may know a group, and each answers with a message `found`. Only
+// the leader's status has `leading`. A member's id is its node's id and a random number that is
+// stored with the log. So a node that has lost its disk answers, but not as that member. A member
+// is `current` if it answers and has the log, `behind` while it catches up, `silent` without an
+// answer, and `lost` if its node no longer has it.
 import { type Millis, type NodeId, revisionAt } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, MemberState } from '../group-messages.ts'
@@ -15,7 +17,10 @@ import type { Router } from './router.ts'
 export interface GroupMember {
   /** The id of the member's node. */
   readonly node: NodeId
-  /** `current`: it answers and has the log. `behind`: it is catching up. `silent`: it does not answer. `lost`: its node no longer has the member. */
+  /**
+   * `current`: it answers and has the log. `behind`: it is catching up. `silent`: it does not
+   * answer. `lost`: its node no longer has the member.
+   */
   readonly state: MemberState
 }
 
@@ -35,7 +40,10 @@ export interface GroupView {
   readonly members: readonly GroupMember[]
   /** While the members change: those before. The group needs a majority of both. */
   readonly outgoing?: readonly GroupMember[]
-  /** The revision of the last entry in the longest log that was found; 0 if no node has one to continue from. */
+  /**
+   * The revision of the last entry in the longest log that was found; 0 if no node has one to
+   * continue from.
+   */
   readonly revision: number
   /** The node with that log. A recovery continues from there. */
   readonly survivor?: NodeId
@@ -65,13 +73,22 @@ export interface StatusPollInit {
   readonly isTrusted: (node: NodeId) => boolean
 }
 
-/** Nodes have this long to answer. They are asked again halfway, with the members that the first answers have named. */
+/**
+ * Nodes have this long to answer. They are asked again halfway, with the members that the first
+ * answers have named.
+ */
 const STATUS_POLL_MS = 2_000
 
-/** With many groups they have longer. A node that is merely slow must not count as gone, since a recovery may follow. */
+/**
+ * With many groups they have longer. A node that is merely slow must not count as gone, since a
+ * recovery may follow.
+ */
 const MS_PER_GROUP = 6
 
-/** A leader that was quiescent is asked again after this time, until it knows which members are still there. */
+/**
+ * A leader that was quiescent is asked again after this time, until it knows which members are
+ * still there.
+ */
 const STALE_MS = 100
 
 export class StatusPoll {
@@ -105,7 +122,8 @@ export class StatusPoll {
     const poll = this.#polls.get(message.group)
     if (poll === undefined || poll.answers.size >= ANSWERS) return
     poll.answers.set(from, message)
-    // A leader is "fresh" once it has heard from each follower, or waited for it, since the group was last quiescent (idle, without heartbeats).
+    // A leader is "fresh" once it has heard from each follower, or waited for it, since the group
+    // was last quiescent (idle, without heartbeats).
     if (message.status?.leading?.isFresh === false)
       this.#repeatsAt = Math.min(this.#repeatsAt, this.#init.now() + STALE_MS)
     this.#endIfComplete(message.group, poll)
@@ -120,7 +138,8 @@ export class StatusPoll {
     }
   }
 
-  // If this node knows of no groups yet, it asks only the nodes of group 0, which would know if the groups exist.
+  // If this node knows of no groups yet, it asks only the nodes of group 0, which would know if the
+  // groups exist.
   #restart(): void {
     const { groupSet, now } = this.#init
     this.#endsAt = now() + this.#limitMs
@@ -168,8 +187,8 @@ export class StatusPoll {
 const ANSWERS = 128
 
 /**
- * Whether the leader has answered, and so has each member that it counts as current. Its word is not enough: it needs `electionMs` to notice that a
- * member has stopped.
+ * Whether the leader has answered, and so has each member that it counts as current. Its word is
+ * not enough: it needs `electionMs` to notice that a member has stopped.
  */
 function isSettled({ answers }: Poll): boolean {
   return [...answers.values()].some(
@@ -195,8 +214,9 @@ function reportsOf({ answers }: Poll): Report[] {
 }
 
 /**
- * Whether other nodes would follow this one into a new epoch. On an open network a member believes only its voters, and the others believe the members
- * (../groups/witnesses.ts). A recovery at a node that no member names would split the group for good.
+ * Whether other nodes would follow this one into a new epoch. On an open network a member believes
+ * only its voters, and the others believe the members (../groups/witnesses.ts). A recovery at a
+ * node that no member names would split the group for good.
  */
 function isFollowed(node: NodeId, reports: readonly Report[]): boolean {
   const members = reports.filter(
@@ -206,14 +226,16 @@ function isFollowed(node: NodeId, reports: readonly Report[]): boolean {
   return voters.length === 0 || voters.some((voter) => nodeOf(voter) === node)
 }
 
-/** A group accepts no write before it has formed. After a recovery it forms again, with its objects. */
+/**
+ * A group accepts no write before it has formed. After a recovery it forms again, with its objects.
+ */
 function isBlank({ epoch, status }: Report): boolean {
   return epoch === 0 && (status.members.isForming === true || status.last.index === 0)
 }
 
 /**
- * The log that a recovery continues from. Without one, a named node begins the group empty, and the operator is warned. Blank logs that nobody would
- * follow count as none.
+ * The log that a recovery continues from. Without one, a named node begins the group empty, and the
+ * operator is warned. Blank logs that nobody would follow count as none.
  */
 function survivorOf(
   reports: readonly Report[],
@@ -230,7 +252,8 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
   const best = reports.find(({ status }) => status.leading !== undefined) ?? reports[0]
   if (best === undefined) return { group, state: 'lost', members: [], revision: 0, era: 0 }
   const { leading } = best.status
-  // Without a leader, the list of members comes from a node that is still in the group. A former member may have a longer log, but has no vote.
+  // Without a leader, the list of members comes from a node that is still in the group. A former
+  // member may have a longer log, but has no vote.
   const { members } = (
     leading ? best : (reports.find(({ status }) => status.member !== undefined) ?? best)
   ).status

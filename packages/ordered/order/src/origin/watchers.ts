@@ -1,5 +1,6 @@
-// The ordered keys that clients of this node watch. For each, a long poll waits at the group's leader and returns when the object changes.
-// That is only a hint: the watchers then read the object as any client does (packages/dht/request-path/src/watchers.ts).
+// The ordered keys that clients of this node watch. For each, a long poll waits at the group's
+// leader and returns when the object changes. That is only a hint: the watchers then read the
+// object as any client does (packages/dht/request-path/src/watchers.ts).
 import type { Key, VersionVector } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { ResultOf } from '../questions.ts'
@@ -44,7 +45,10 @@ export class Watches {
     this.#keys.delete(key)
   }
 
-  /** `settled` if the leader has a change that the watcher has not seen, or if the leader is unreachable. */
+  /**
+   * `settled` if the leader has a change that the watcher has not seen, or if the leader is
+   * unreachable.
+   */
   changeSince(key: Key, { context, versions }: SeenRevision): 'none' | 'settled' {
     const known = this.#keys.get(key)?.known
     if (known === undefined || known === 'unreachable')

@@ -1,9 +1,12 @@
-// The dead-letter queue of a group: sends that have failed for good, with their content, until an operator resends or discards them or their
-// time is over (docs/build/outbox.md). A send whose onAnswer has failed for good is kept with its answer.
+// The dead-letter queue of a group: sends that have failed for good, with their content, until an
+// operator resends or discards them or their time is over (docs/build/outbox.md). A send whose
+// onAnswer has failed for good is kept with its answer.
 //
-// A letter is stored under its serial, the number of the send in its group, as two keys: a head with its id and its envelope (sender, receiver and so on),
-// and a body with its content and its answer. `wasTold` in the head says that the sender has learnt of the failure, and is not told of it again.
-// The leader keeps only an index in memory. If a method returns changes, the caller has to put them into the next entry of the log.
+// A letter is stored under its serial, the number of the send in its group, as two keys: a head
+// with its id and its envelope (sender, receiver and so on), and a body with its content and its
+// answer. `wasTold` in the head says that the sender has learnt of the failure, and is not told of
+// it again. The leader keeps only an index in memory. If a method returns changes, the caller has
+// to put them into the next entry of the log.
 import { type Millis, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -24,7 +27,10 @@ import { withLivingSender } from './saved.ts'
 
 const KEPT_MS = 7 * 86_400_000
 
-/** The limits for one group. Dead letters count as storage, of which they may take this share, so that they never crowd out objects. */
+/**
+ * The limits for one group. Dead letters count as storage, of which they may take this share, so
+ * that they never crowd out objects.
+ */
 const LIMITS = { letters: 10_000, bytes: 32 * 1024 * 1024, share: 0.1 }
 
 /** Letters that one entry removes, and the least time between two searches for expired ones. */
@@ -81,7 +87,10 @@ export class DeadLetters {
     )
   }
 
-  /** Stores a letter whose id is not stored yet. Without room, the longest queue loses its oldest, so one destination cannot displace another. */
+  /**
+   * Stores a letter whose id is not stored yet. Without room, the longest queue loses its oldest,
+   * so one destination cannot displace another.
+   */
   keep(serial: Serial, letter: DeadLetter): Change[] {
     const { store, options, groups, counts } = this.#parts
     const body = DEAD_BODY.encode(letter)
@@ -93,7 +102,8 @@ export class DeadLetters {
     store.count(this.#enter(serial, head).bytes)
     const allowed = Math.min(LIMITS.bytes, (LIMITS.share * options.storageBytes) / groups)
     const isOverLimit = (): boolean => this.#byId.size > LIMITS.letters || this.#bytes > allowed
-    // The evictions are bounded, because a log entry has limited room. If the limit was lowered, later entries continue them.
+    // The evictions are bounded, because a log entry has limited room. If the limit was lowered,
+    // later entries continue them.
     for (let left = EVICTIONS; left > 0 && isOverLimit(); left--) {
       const sizes = [...this.#queues.values()].map(({ letters, bytes }) => ({
         letters,
@@ -106,7 +116,10 @@ export class DeadLetters {
     return changes
   }
 
-  /** Clears `wasTold`, because the onAnswer that was to report the failure has failed too. The sender is then told the outcome of any resend. */
+  /**
+   * Clears `wasTold`, because the onAnswer that was to report the failure has failed too. The
+   * sender is then told the outcome of any resend.
+   */
   untell(id: string): Change[] {
     const key = OUTBOX_KEYS.deadHead + this.#byId.get(id)?.serial
     const head = DEAD_HEAD.tryDecode(this.#parts.store.view.read(key))
@@ -176,7 +189,10 @@ export class DeadLetters {
 /** What a letter counts for besides its body. */
 const HEAD_BYTES = 256
 
-/** The most letters that are evicted for one new letter. An entry adds up to KEPT_AT_ONCE letters, and may have 10,000 changes. */
+/**
+ * The most letters that are evicted for one new letter. An entry adds up to KEPT_AT_ONCE letters,
+ * and may have 10,000 changes.
+ */
 const EVICTIONS = 64
 
 /** The most letters that one log entry adds. */
@@ -186,7 +202,10 @@ function removal(serial: Serial): Change[] {
   return [OUTBOX_KEYS.deadHead, OUTBOX_KEYS.deadBody].map((prefix) => [prefix + serial, null])
 }
 
-/** A page of the dead letters in a leader's state or on a disk. Without `withContent`, each letter has empty content and no answer. */
+/**
+ * A page of the dead letters in a leader's state or on a disk. Without `withContent`, each letter
+ * has empty content and no answer.
+ */
 export function pageOfDeadLetters(
   view: Readable,
   withContent: boolean,

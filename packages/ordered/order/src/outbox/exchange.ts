@@ -1,5 +1,6 @@
-// One attempt at the HTTP request of a workflow's `fetch`. The driver reports what arrives. This file cuts the response into parts for the workflow (the
-// sender), and enforces the limits of size and time. Each part becomes an event and a log entry, so there should be few.
+// One attempt at the HTTP request of a workflow's `fetch`. The driver reports what arrives. This
+// file cuts the response into parts for the workflow (the sender), and enforces the limits of size
+// and time. Each part becomes an event and a log entry, so there should be few.
 //
 //   sent ──► no response, or one that is turned down ──► the outbox may repeat it
 //     └──► head ──► gathering ──► the end, or an error ──► the last part
@@ -17,7 +18,10 @@ import {
 import { sendError } from './format.ts'
 import type { HttpRequest, NodeTransport, ResponseEvent } from './transport.ts'
 
-/** A stream's chunks are collected this long for its first part, and 1 ms longer for each further part. Ten minutes make 1,000 parts. */
+/**
+ * A stream's chunks are collected this long for its first part, and 1 ms longer for each further
+ * part. Ten minutes make 1,000 parts.
+ */
 const GATHER_MS = 100
 
 /** A part of a stream ends with the chunk that reaches this size. */
@@ -46,9 +50,15 @@ export class Exchange {
   readonly #disconnect: () => void
   readonly #stopClock: () => void
   #stopGathering: (() => void) | undefined
-  /** Set once the head has arrived. From then on, a failure ends the response instead of allowing another attempt. */
+  /**
+   * Set once the head has arrived. From then on, a failure ends the response instead of allowing
+   * another attempt.
+   */
   #body: { readonly limit: number; readonly isStream: boolean; bytes: number } | undefined
-  /** `#head`, `#chunks` and `#end` are what the sender has not been given yet. `#end` is set when nothing more will arrive. */
+  /**
+   * `#head`, `#chunks` and `#end` are what the sender has not been given yet. `#end` is set when
+   * nothing more will arrive.
+   */
   #head: ResponseHead | undefined
   readonly #chunks: Uint8Array[] = []
   #end: { readonly error?: SendError } | undefined
@@ -148,7 +158,10 @@ export class Exchange {
   }
 }
 
-/** Whether to stream the body, and its size limit. A body that is only useful whole is one part, so that no change of leader can break it off. */
+/**
+ * Whether to stream the body, and its size limit. A body that is only useful whole is one part, so
+ * that no change of leader can break it off.
+ */
 function treatmentOf({ headers }: ResponseHead): { limit: number; isStream: boolean } {
   const type = headerOf(headers, 'content-type') ?? ''
   if (EVENTS.test(type)) return { limit: STREAM_BYTES, isStream: true }

@@ -1,5 +1,6 @@
-// The records of a Raft group's outbox and inbox, as they are stored (objects/format.ts), and as they travel to and from a leader (../questions.ts).
-// A send is a message to another object, or a webhook. Its envelope is its metadata, and its serial number orders it among the group's sends.
+// The records of a Raft group's outbox and inbox, as they are stored (objects/format.ts), and as
+// they travel to and from a leader (../questions.ts). A send is a message to another object, or a
+// webhook. Its envelope is its metadata, and its serial number orders it among the group's sends.
 // Each key of the replicated state begins with a letter:
 //
 //   q serial          a send that waits: its envelope
@@ -8,8 +9,10 @@
 //   n serial          the name of a webhook, or of a send that was imported or resent
 //   d serial          a dead letter: its name, its envelope and when it failed;  `k serial`: its content, context and answer
 //   m group key       the answers to the latest messages from that group to this object
-//   j group           the floor (low-water mark) of that group: it has recorded the answers to all its messages below this serial number
-//   M group key, J group   the same in a cluster with more than 256 groups, where a group's number takes two bytes
+//   j group           the floor (low-water mark) of that group: it has recorded the answers to all
+//                     its messages below this serial number
+//   M group key, J group   the same in a cluster with more than 256 groups, where a group's number
+//                          takes two bytes
 import {
   type EncodedValue,
   EXCHANGE_BYTES,
@@ -63,7 +66,10 @@ export const OUTBOX_KEYS = {
   wideFloor: 'J'
 } as const
 
-/** Numbers the sends of a group: the index of their log entry and their position in it, in hex. Serial numbers compare as text. */
+/**
+ * Numbers the sends of a group: the index of their log entry and their position in it, in hex.
+ * Serial numbers compare as text.
+ */
 export type Serial = string
 
 const SERIAL_DIGITS = 14
@@ -76,13 +82,19 @@ export function serialOf(index: number, position: number): Serial {
 
 /** What the leader keeps in memory of a send. */
 export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'>, Extensible {
-  /** The sender's key as clients see it, and its incarnation. A later object with that key gets no answer. */
+  /**
+   * The sender's key as clients see it, and its incarnation. A later object with that key gets no
+   * answer.
+   */
   readonly from: string
   readonly born: string
   readonly isInstance: boolean
   /** The sender has an onAnswer. */
   readonly wantsAnswer: boolean
-  /** How many further sends this one may cause. The limit ends chains of messages that would never stop. */
+  /**
+   * How many further sends this one may cause. The limit ends chains of messages that would never
+   * stop.
+   */
   readonly allowance: number
   readonly sentAt: Millis
   /** The size of its content and context. */
@@ -94,7 +106,10 @@ export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'>, Extensib
   readonly error: SendError | undefined
 }
 
-/** The part of a message's allowance that its receiver gets. The sender's onAnswer gets the rest, or all if the receiver sends nothing. */
+/**
+ * The part of a message's allowance that its receiver gets. The sender's onAnswer gets the rest, or
+ * all if the receiver sends nothing.
+ */
 export function lent({ allowance, wantsAnswer }: Envelope): number {
   return wantsAnswer ? Math.floor(allowance / 2) : allowance
 }
@@ -106,7 +121,10 @@ export function answerKey(serial: Serial): string {
 export interface Answer extends Extensible {
   /** The HTTP status of a webhook's response. */
   readonly status?: number | undefined
-  /** What the method returned, the body of a webhook's response, or the head and the body of a request's. If a workflow's call has failed: where. */
+  /**
+   * What the method returned, the body of a webhook's response, or the head and the body of a
+   * request's. If a workflow's call has failed: where.
+   */
   readonly value?: EncodedValue | undefined
   readonly error?: SendError | undefined
   /** Why a webhook that has succeeded has no body. */
@@ -122,7 +140,10 @@ export interface SendName extends Extensible {
   readonly wasTold?: true | undefined
 }
 
-/** The most sends on a page, and in an import. Their position in an entry is one byte of their serial number. */
+/**
+ * The most sends on a page, and in an import. Their position in an entry is one byte of their
+ * serial number.
+ */
 export const PAGE_SENDS = 256
 
 /** A page ends when its sends have this many bytes. */
@@ -172,7 +193,10 @@ const ANSWER_FIELDS = new TaggedFields<Answer>({
 
 export const SEND_ID = text(64)
 
-/** The bytes are the id. If there are tagged fields, they come first, after a 0 with which no id begins. */
+/**
+ * The bytes are the id. If there are tagged fields, they come first, after a 0 with which no id
+ * begins.
+ */
 export const NAME = stored<Codec<SendName>>({
   write(to, name) {
     if (NAME_FIELDS.hasAny(name)) {
@@ -279,7 +303,10 @@ const LETTER = struct({
 /** The oldest messages that wait in one group for one object. */
 export const DELIVERY = struct({
   key: ORDERED_KEY,
-  /** The group of the senders, and its floor: the serial number below which it has recorded all answers. */
+  /**
+   * The group of the senders, and its floor: the serial number below which it has recorded all
+   * answers.
+   */
   group: GROUP,
   floor: SERIAL,
   letters: list(LETTER, LETTERS)
@@ -292,10 +319,16 @@ export const DELIVERED = struct({
   obstacle: optional(ERROR)
 })
 
-/** A send with all that it needs to continue in another cluster. The envelope's `born` means nothing there. If the sender is gone, `wantsAnswer` is false. */
+/**
+ * A send with all that it needs to continue in another cluster. The envelope's `born` means nothing
+ * there. If the sender is gone, `wantsAnswer` is false.
+ */
 export const SAVED_SEND = merged(NAME, struct({ envelope: ENVELOPE, ...DEAD_BODY.fields }))
 
-/** A send that has failed for good, and can be resent. With an answer, it is the sender's onAnswer that has failed. */
+/**
+ * A send that has failed for good, and can be resent. With an answer, it is the sender's onAnswer
+ * that has failed.
+ */
 export const DEAD_LETTER = merged(DEAD_HEAD, DEAD_BODY)
 
 export const SENDS_PAGE = struct({
@@ -326,7 +359,10 @@ export const RECORDED = struct({
   )
 })
 
-/** The sends that wait in a group. `oldest` is the key of the object whose send has waited longest, and `oldestMs` says how long. */
+/**
+ * The sends that wait in a group. `oldest` is the key of the object whose send has waited longest,
+ * and `oldestMs` says how long.
+ */
 export const BACKLOG = struct({
   /** How many messages and webhooks wait. */
   sends: whole(),

@@ -1,17 +1,23 @@
-// Runs the messages that other groups deliver to the objects of this one, each exactly once and in order.
+// Runs the messages that other groups deliver to the objects of this one, each exactly once and in
+// order.
 //
-// The entry with a message's changes also records its answer, under the receiver and the senders' group. That group delivers its messages
-// for one receiver in order, and begins each batch with the oldest one whose answer it lacks (outbox.ts). So:
+// The entry with a message's changes also records its answer, under the receiver and the senders'
+// group. That group delivers its messages for one receiver in order, and begins each batch with the
+// oldest one whose answer it lacks (outbox.ts). So:
 //
 // - A message with a recorded answer gets that answer again, however late it is repeated.
 // - The answers from before a batch are no longer needed, and are dropped.
-// - A message that is older than the recorded ones has run before. Only a deposed leader still sends it.
+// - A message that is older than the recorded ones has run before. Only a deposed leader still
+//   sends it.
 //
-// No record expires by time. Each delivery carries the floor of the senders' group: the serial number below which that group has all its
-// answers. A record that lies below the floor is removed, and the floor is stored instead.
+// No record expires by time. Each delivery carries the floor of the senders' group: the serial
+// number below which that group has all its answers. A record that lies below the floor is removed,
+// and the floor is stored instead.
 //
-// A letter is one message of a delivery. An obstacle is a transient ("passing") failure: it ends the batch unrecorded, and the senders' group tries again.
-// `transport.findClass` gives the version that the receiver should run. If it is also given a letter, it answers that call of a query function instead.
+// A letter is one message of a delivery. An obstacle is a transient ("passing") failure: it ends
+// the batch unrecorded, and the senders' group tries again. `transport.findClass` gives the version
+// that the receiver should run. If it is also given a letter, it answers that call of a query
+// function instead.
 import {
   bareKey,
   classOfSender,
@@ -75,7 +81,10 @@ interface Batch extends Delivery {
   found?: ClassResult
 }
 
-/** After this many deliveries from a group, four times as many of its records are checked. A delivery adds at most one. */
+/**
+ * After this many deliveries from a group, four times as many of its records are checked. A
+ * delivery adds at most one.
+ */
 const SWEEP_EVERY = 8
 
 export class Inbox {
@@ -135,8 +144,9 @@ export class Inbox {
   }
 
   /**
-   * Looks for the answer in a stored record whose key has only one byte of the group's number. Two groups may
-   * share such a record, so it answers the messages that it lists, but says nothing about any other.
+   * Looks for the answer in a stored record whose key has only one byte of the group's number. Two
+   * groups may share such a record, so it answers the messages that it lists, but says nothing
+   * about any other.
    */
   #sharedAnswer(
     { key, group }: Batch,
@@ -151,7 +161,10 @@ export class Inbox {
     return shared?.received.find(([one]) => one === serial)?.[1]
   }
 
-  /** Runs one message: looks up the receiver's class, begins the event, and records its answer in the event's log entry. */
+  /**
+   * Runs one message: looks up the receiver's class, begins the event, and records its answer in
+   * the event's log entry.
+   */
   #run(batch: Batch, letter: Letter, received: Received): void {
     const { transport, begin, store, self, isOver } = this.#parts
     const { key, name, letters, answers, found } = batch
@@ -175,7 +188,8 @@ export class Inbox {
       store.append(record({ error: errorOf(argument) }))
       return this.#continue(batch)
     }
-    // `conclude` adds an answer unless the failure is transient. It is not called if the event is discarded, which leaves RETIRING as the obstacle.
+    // `conclude` adds an answer unless the failure is transient. It is not called if the event is
+    // discarded, which leaves RETIRING as the obstacle.
     const before = answers.length
     let obstacle: Failure = RETIRING
     begin({
@@ -189,7 +203,8 @@ export class Inbox {
       conclude: (response, hasSent, hasChanged) => {
         if (response.ok) {
           const value = response.op === 'get' ? response.replies[0]?.value : undefined
-          // A workflow's reads travel as messages too, but do not count as traffic between classes (traffic.ts).
+          // A workflow's reads travel as messages too, but do not count as traffic between classes
+          // (traffic.ts).
           const isRead = letter.method.startsWith(RUN_CALL) && !hasSent && !hasChanged
           const count =
             instance.instance && !isRead ? counted(store.view, letter, className as string) : []
@@ -254,7 +269,10 @@ const RETIRING: Failure = {
   message: "the receiver's group is changing its leader"
 }
 
-/** Stands in for an answer that is no longer recorded. A valid leader asks for one only after a forced recovery, or damage at all members. */
+/**
+ * Stands in for an answer that is no longer recorded. A valid leader asks for one only after a
+ * forced recovery, or damage at all members.
+ */
 const FORGOTTEN: Answer = {
   error: sendError(
     OUTCOME_UNKNOWN.code,
@@ -306,7 +324,10 @@ function argumentOf({ from, isInstance, method, args }: Letter): Uint8Array | Fa
   }
 }
 
-/** Where the author's code has failed, such as `account.ts:4:20`, for the workflow that has called it. */
+/**
+ * Where the author's code has failed, such as `account.ts:4:20`, for the workflow that has called
+ * it.
+ */
 function placeOf({ details: { file, line, column } = {} }: Failure): Answer['value'] {
   return file === undefined
     ? undefined

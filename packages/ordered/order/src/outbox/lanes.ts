@@ -1,11 +1,16 @@
-// Fair scheduling for the outbox: FIFO queues, called lanes, that share a limited number of slots. A task holds a slot while it works on a
-// lane. A lane is served by one task at a time, so its items keep their order, and a lane that pauses holds up no other.
+// Fair scheduling for the outbox: FIFO queues, called lanes, that share a limited number of slots.
+// A task holds a slot while it works on a lane. A lane is served by one task at a time, so its
+// items keep their order, and a lane that pauses holds up no other.
 //
-// Each lane has a tenant, such as the object that sent its webhook, and the tenants take turns. A tenant gets a slot only while it holds
-// fewer than are free. Of 32 slots, one slow tenant thus takes at most 16, a second one 8, and so on, which leaves slots for the others.
+// Each lane has a tenant, such as the object that sent its webhook, and the tenants take turns. A
+// tenant gets a slot only while it holds fewer than are free. Of 32 slots, one slow tenant thus
+// takes at most 16, a second one 8, and so on, which leaves slots for the others.
 import { CountMap, type Millis } from '@halley/model'
 
-/** Works on the first items of a lane, and deletes those that it is done with. It calls `done` once, with the lane's pause. */
+/**
+ * Works on the first items of a lane, and deletes those that it is done with. It calls `done` once,
+ * with the lane's pause.
+ */
 export type Serve<T> = (items: Set<T>, done: (pauseMs: Millis) => void) => void
 
 export class Lanes<T> {

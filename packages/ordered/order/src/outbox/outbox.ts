@@ -1,25 +1,31 @@
-// The transactional outbox of a Raft group (docs/build/outbox.md). It delivers the sends of the group's objects, for one term of its leader.
-// A send is a message to another object, or a webhook to a destination that the operator has configured. Each step of a send is an entry of
-// the log, and the next step begins only when that is committed. So nothing of a discarded run leaves the node, and any later leader can
-// continue.
+// The transactional outbox of a Raft group (docs/build/outbox.md). It delivers the sends of the
+// group's objects, for one term of its leader. A send is a message to another object, or a webhook
+// to a destination that the operator has configured. Each step of a send is an entry of the log,
+// and the next step begins only when that is committed. So nothing of a discarded run leaves the
+// node, and any later leader can continue.
 //
 //   the sender's event ──► waits ──► delivered: inbox.ts, or HTTP ──► answered ──► the sender's onAnswer ──► removed
 //                            ▲             │ fails                      ▲                │ fails
 //                            └── backoff ──┘                            └──── backoff ───┘
 //
-// A send or an onAnswer that fails for good is kept as a dead letter, which an operator can resend. Its sender is told of a failure only
-// once.
+// A send or an onAnswer that fails for good is kept as a dead letter, which an operator can resend.
+// Its sender is told of a failure only once.
 //
-// The HTTP request of a workflow's `fetch` is handled like a webhook, but is repeated only if no response came. The parts of a streamed response go to
-// onAnswer from memory. The entry of the first part records the error BROKEN_OFF as the answer, and the last part replaces that.
-// So a later leader, or an import, neither repeats the request nor leaves its reader waiting.
+// The HTTP request of a workflow's `fetch` is handled like a webhook, but is repeated only if no
+// response came. The parts of a streamed response go to onAnswer from memory. The entry of the
+// first part records the error BROKEN_OFF as the answer, and the last part replaces that. So a
+// later leader, or an import, neither repeats the request nor leaves its reader waiting.
 //
-// The messages of this group for one receiver form a lane, which is a FIFO queue (lanes.ts). They are delivered in the order of the log,
-// a batch at a time, and a batch always begins with the oldest message that has no committed answer. inbox.ts depends on that.
+// The messages of this group for one receiver form a lane, which is a FIFO queue (lanes.ts). They
+// are delivered in the order of the log, a batch at a time, and a batch always begins with the
+// oldest message that has no committed answer. inbox.ts depends on that.
 //
-// An `Entry` is a send that waits (pending.ts), not an entry of the log. Its `serial` orders it among the group's sends. Its envelope has its metadata:
-//   born        the id of the sender's incarnation, so that a later object with the same key does not get the answer
-//   allowance   how many further sends it may cause, which ends loops. The receiver of a message is `lent` a part, and onAnswer gets what is left
+// An `Entry` is a send that waits (pending.ts), not an entry of the log. Its `serial` orders it
+// among the group's sends. Its envelope has its metadata:
+//   born        the id of the sender's incarnation, so that a later object with the same key does
+//               not get the answer
+//   allowance   how many further sends it may cause, which ends loops. The receiver of a message is
+//               `lent` a part, and onAnswer gets what is left
 import {
   bareKey,
   classOfSender,
@@ -84,39 +90,58 @@ type Done = Parameters<Serve<Entry>>[1]
 /** How many deliveries a group has in flight to each other group, and how many runs of onAnswer. */
 const SLOTS = 16
 
-/** How many webhooks a group has in flight to one destination for prompt senders, and as many for slow ones. One sender gets at most half. */
+/**
+ * How many webhooks a group has in flight to one destination for prompt senders, and as many for
+ * slow ones. One sender gets at most half.
+ */
 const WEBHOOK_SLOTS = 32
 
-/** How many requests of workflows a group has in flight to one origin. They may take minutes. One run gets at most half. */
+/**
+ * How many requests of workflows a group has in flight to one origin. They may take minutes. One
+ * run gets at most half.
+ */
 const REQUEST_SLOTS = 256
 
 /**
- * A webhook that takes longer than this marks its sender as slow for that destination, until another takes less. So senders whose webhooks hang
- * compete only with each other. The slow webhook itself gives up its slot, as long as fewer than LINGERING have done so.
+ * A webhook that takes longer than this marks its sender as slow for that destination, until
+ * another takes less. So senders whose webhooks hang compete only with each other. The slow webhook
+ * itself gives up its slot, as long as fewer than LINGERING have done so.
  */
 const PROMPT_MS = 1_000
 const LINGERING = 128
 
-/** A 409 usually means that an earlier attempt is still running at the destination. One that lasts longer than this is a real conflict. */
+/**
+ * A 409 usually means that an earlier attempt is still running at the destination. One that lasts
+ * longer than this is a real conflict.
+ */
 const OVERLAP_MS = 3_600_000
 
 /** Requests with these methods have no effect that could be in doubt. */
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
 
-/** The HTTP client gets this long to report a response whose body was still arriving when the time was up. */
+/**
+ * The HTTP client gets this long to report a response whose body was still arriving when the time
+ * was up.
+ */
 const GRACE_MS = 100
 
 /** How many sends one entry of the log cancels. */
 const CANCELLED = 200
 
-/** At most what storing or removing a send takes in an entry, besides its addresses, content and context. */
+/**
+ * At most what storing or removing a send takes in an entry, besides its addresses, content and
+ * context.
+ */
 const SEND_OVERHEAD: EntrySize = { changes: 4, bytes: 192 }
 
 export class Outbox {
   readonly pending: Pending
   readonly dead: DeadLetters
   readonly #parts: OutboxParts
-  /** One pool for each receiving group and each destination, so that one that is down holds up no other. One more is for the answers. */
+  /**
+   * One pool for each receiving group and each destination, so that one that is down holds up no
+   * other. One more is for the answers.
+   */
   readonly #pools = new Map<string, Lanes<Entry>>()
   readonly #timers = new Deadlines<() => void>()
   /** Committed messages without a committed answer, the oldest first. */
@@ -202,7 +227,10 @@ export class Outbox {
     return undefined
   }
 
-  /** Takes over dead letters from an export, except those that are kept here already. @throws Damaged */
+  /**
+   * Takes over dead letters from an export, except those that are kept here already.
+   * @throws Damaged
+   */
   restoreDead(letters: readonly DeadLetter[]): void {
     const { store } = this.#parts
     for (let at = 0; at < letters.length; at += KEPT_AT_ONCE) {
@@ -219,7 +247,10 @@ export class Outbox {
     }
   }
 
-  /** The `born` of each sender. Call this before taking serial numbers, because loading an expired sender appends an entry. */
+  /**
+   * The `born` of each sender. Call this before taking serial numbers, because loading an expired
+   * sender appends an entry.
+   */
   #bornsOf(sends: readonly SavedSend[]): string[] {
     return sends.map(
       ({ envelope }) => this.#parts.store.load(orderedKey(envelope.from))?.born ?? ''
@@ -227,8 +258,9 @@ export class Outbox {
   }
 
   /**
-   * Puts dead letters back into the outbox, and returns how many. Each gets a new serial number, so a repeated query finds none of them.
-   * A send stays if its failure still waits for onAnswer, which must not hear of the success first.
+   * Puts dead letters back into the outbox, and returns how many. Each gets a new serial number, so
+   * a repeated query finds none of them. A send stays if its failure still waits for onAnswer,
+   * which must not hear of the success first.
    * @throws Damaged
    */
   revive({ serials, withNewIds }: FieldsOf<'revive'>): number | Failure {
@@ -279,18 +311,23 @@ export class Outbox {
     return removals.length
   }
 
-  /** An import has replaced the object, and brings the sends that it had at the time of the export. So its present sends are cancelled. */
+  /**
+   * An import has replaced the object, and brings the sends that it had at the time of the export.
+   * So its present sends are cancelled.
+   */
   replaced(key: Key): void {
     const entries = this.pending.of(key)
-    // Their sender is gone. A send that stayed for its answer would keep out the imported one with the same id.
+    // Their sender is gone. A send that stayed for its answer would keep out the imported one with
+    // the same id.
     for (const entry of entries) entry.envelope = { ...entry.envelope, wantsAnswer: false }
     this.cancel(entries, 'an import has replaced its sender')
     this.dead.forget(bareKey(key))
   }
 
   /**
-   * The sends that an operator's `cancel` applies to. A send with an answer is cancelled only if its onAnswer has failed. The query may be retried,
-   * so it never matches the SEND_CANCELLED answers that it has caused itself. @throws Damaged
+   * The sends that an operator's `cancel` applies to. A send with an answer is cancelled only if
+   * its onAnswer has failed. The query may be retried, so it never matches the SEND_CANCELLED
+   * answers that it has caused itself. @throws Damaged
    */
   cancellable({ key, id, withMessages }: FieldsOf<'cancel'>): Entry[] {
     const { pending } = this
@@ -303,7 +340,10 @@ export class Outbox {
     })
   }
 
-  /** Cancels these sends. The sender's onAnswer is told of each, unless the send has its answer already, or its failure was reported before. */
+  /**
+   * Cancels these sends. The sender's onAnswer is told of each, unless the send has its answer
+   * already, or its failure was reported before.
+   */
   cancel(entries: readonly Entry[], why: string): void {
     const answer = { error: sendError('SEND_CANCELLED', why) }
     for (let at = 0; at < entries.length; at += CANCELLED) {
@@ -343,7 +383,8 @@ export class Outbox {
     if (isAnswered || entry.part !== undefined)
       this.#pool('answers', this.#runAnswer).add(from, entry)
     else if (kind === 'request') {
-      // Code can name any number of URL origins, so all that belong to no destination share one pool.
+      // Code can name any number of URL origins, so all that belong to no destination share one
+      // pool.
       const urls = [...(this.#parts.options.destinationUrls?.values() ?? [])]
       const origin = urls.some((url) => url.startsWith(`${to}/`)) ? to : ''
       const pool = this.#pool(`requests ${origin}`, this.#request, REQUEST_SLOTS)
@@ -375,7 +416,10 @@ export class Outbox {
 
   // ── messages ──
 
-  /** Sends the first messages of a lane to their receiver's group as one batch, and records the answers or a failed attempt. */
+  /**
+   * Sends the first messages of a lane to their receiver's group as one batch, and records the
+   * answers or a failed attempt.
+   */
   readonly #deliver: Serve<Entry> = (lane, done) => {
     const { transport, group } = this.#parts
     const [entries, letters]: [Entry[], Letter[]] = [[], []]
@@ -400,12 +444,13 @@ export class Outbox {
       if (letters.length === LETTERS || bytes >= SEND_BYTES) break
     }
     const key = orderedKey(first(lane).envelope.to)
-    // The `floor` tells the receiving group that all older messages of this group have their answers, so it may drop its records of them.
+    // The `floor` tells the receiving group that all older messages of this group have their
+    // answers, so it may drop its records of them.
     transport.deliver(
       { key, group, floor: first(this.#unanswered).serial, letters },
       this.#whileLeading((result: Delivered | Failure) => {
-        // The receiver's group may have marked a consistent snapshot before it ran the messages. Its answers are fetched again after the
-        // pause.
+        // The receiver's group may have marked a consistent snapshot before it ran the messages.
+        // Its answers are fetched again after the pause.
         if (this.#parts.isPaused() || first(lane).isRemoved) return done(0)
         const { answers, obstacle } =
           'code' in result ? { answers: [], obstacle: errorOf(result) } : result
@@ -420,7 +465,10 @@ export class Outbox {
 
   // ── webhooks ──
 
-  /** Makes one attempt at the first webhook of a lane, and then records its answer or schedules a retry. `free` releases the lane's slot. */
+  /**
+   * Makes one attempt at the first webhook of a lane, and then records its answer or schedules a
+   * retry. `free` releases the lane's slot.
+   */
   #post(lane: Set<Entry>, free: Done, isSlow: boolean): void {
     const { transport, options, counts } = this.#parts
     const entry = first(lane)
@@ -447,7 +495,8 @@ export class Outbox {
       const isLast = !isRecentConflict && attemptNumber(entry) >= maxAttempts
       if (retryInMs === undefined || isLast) return this.#settle(lane, [[entry, answer]], done)
       const pauseMs = Math.max(retryInMs, this.#failed(entry, answer.error as SendError, 'long'))
-      // The slot stays taken for a moment. A destination that is down then gets few attempts, however many webhooks wait for it.
+      // The slot stays taken for a moment. A destination that is down then gets few attempts,
+      // however many webhooks wait for it.
       this.#later(BACKOFF.long.firstMs, done)
       this.#later(pauseMs, () => this.#enqueue(entry))
     }
@@ -486,7 +535,10 @@ export class Outbox {
 
   // ── requests ──
 
-  /** Makes one attempt at a workflow's request (exchange.ts). Its slot stays taken until the response has ended. */
+  /**
+   * Makes one attempt at a workflow's request (exchange.ts). Its slot stays taken until the
+   * response has ended.
+   */
   readonly #request: Serve<Entry> = (lane, free) => {
     const { transport, options, counts, touched } = this.#parts
     const entry = first(lane)
@@ -504,7 +556,8 @@ export class Outbox {
       this.#later(BACKOFF.long.firstMs, () => this.#enqueue(entry))
       return free(0)
     }
-    // An earlier attempt may have taken effect, or may still do so, until a response says what has become of it.
+    // An earlier attempt may have taken effect, or may still do so, until a response says what has
+    // become of it.
     let isInDoubt = isRepetition(entry) && !SAFE_METHODS.includes(method)
     if (!found) {
       const answer = answerOf({ error: noDestination(to, sender), ...(isInDoubt && { isInDoubt }) })
@@ -558,7 +611,10 @@ export class Outbox {
     entry.attempt = { close, resume: () => exchange.resume() }
   }
 
-  /** Removes the requests that a workflow has aborted: those with the same context, or all if the abort has none. */
+  /**
+   * Removes the requests that a workflow has aborted: those with the same context, or all if the
+   * abort has none.
+   */
   #abort(key: Key, born: string, { context }: Send): Change[] {
     const isMeant = (entry: Entry): boolean => {
       if (entry.envelope.kind !== 'request') return false
@@ -572,7 +628,9 @@ export class Outbox {
 
   // ── answers ──
 
-  /** Records the answers to the first sends of a lane. The lane continues when they are committed. */
+  /**
+   * Records the answers to the first sends of a lane. The lane continues when they are committed.
+   */
   #settle(lane: Set<Entry>, settled: readonly (readonly [Entry, Answer])[], done: Done): void {
     if (this.#isRetiring) return
     const { store, counts } = this.#parts
@@ -582,7 +640,8 @@ export class Outbox {
       const { error } = answer
       // A workflow handles the failure of its request, so no operator has to.
       const isKept = entry.envelope.kind !== 'request'
-      // If a method that a workflow has called throws, that is the call's result, and not a failed send.
+      // If a method that a workflow has called throws, that is the call's result, and not a failed
+      // send.
       const failure =
         error === undefined || entry.envelope.method.startsWith(RUN_CALL)
           ? []
@@ -614,12 +673,15 @@ export class Outbox {
   }
 
   /**
-   * Runs the sender's onAnswer for the first send of a lane, with its answer or with one `part` of a streamed response. `conclude` adds changes to
-   * the event's log entry, and is skipped if the event is discarded. `ended` always follows.
+   * Runs the sender's onAnswer for the first send of a lane, with its answer or with one `part` of
+   * a streamed response. `conclude` adds changes to the event's log entry, and is skipped if the
+   * event is discarded. `ended` always follows.
    *
-   *   success                   the send is removed. After a part it stays, and the stream continues
+   *   success                   the send is removed. After a part it stays, and the stream
+   *                             continues
    *   discarded, or transient   the lane pauses, and then runs it again
-   *   other failure             it leaves the lane, and returns after a backoff. A stream is closed, and its answer is BROKEN_OFF
+   *   other failure             it leaves the lane, and returns after a backoff. A stream is
+   *                             closed, and its answer is BROKEN_OFF
    *   last failure              it becomes a dead letter
    */
   readonly #runAnswer: Serve<Entry> = (lane, done) => {
@@ -628,7 +690,8 @@ export class Outbox {
     const { kind, from, born, isAnswered } = entry.envelope
     const { part } = entry
     const attempts = part === undefined ? entry.envelope.attempts : 0
-    // A workflow's request gets a fresh allowance of sends, because the limit on its journal already ends its loops.
+    // A workflow's request gets a fresh allowance of sends, because the limit on its journal
+    // already ends its loops.
     const allowance = kind === 'request' ? SEND_ALLOWANCE : entry.envelope.allowance
     const key = orderedKey(from)
     const remove = (error?: SendError): Change[] => {
@@ -648,7 +711,8 @@ export class Outbox {
     /** Whether onAnswer needs no further attempt. */
     let isOver = false
     entry.triedSince ??= now()
-    // A transient failure is free only for FREE_RETRY_MS. After that it counts like any other, as when a handler always runs out of time.
+    // A transient failure is free only for FREE_RETRY_MS. After that it counts like any other, as
+    // when a handler always runs out of time.
     const isRetryFree = attempts === 0 && now() - entry.triedSince < FREE_RETRY_MS
     begin({
       request: {
@@ -664,7 +728,8 @@ export class Outbox {
         isOver = failure === undefined || isLast
         if (part === undefined || entry.isRemoved || (isLast && failure !== undefined))
           return isOver ? remove(failure && answerError(failure)) : []
-        // A part of a stream is retried only after a transient failure, because a stream cannot wait for a deploy that fixes the handler.
+        // A part of a stream is retried only after a transient failure, because a stream cannot
+        // wait for a deploy that fixes the handler.
         if (failure !== undefined && isRetryFree && isTransientFailure(failure)) return []
         if (failure !== undefined) entry.attempt?.close()
         return isAnswered ? [] : this.pending.answer(entry, BROKEN_OFF, allowance)
@@ -730,7 +795,10 @@ export class Outbox {
 
   // ── failures ──
 
-  /** Records the status of an attempt. Returns whether it is a 409 that an earlier attempt may explain. */
+  /**
+   * Records the status of an attempt. Returns whether it is a 409 that an earlier attempt may
+   * explain.
+   */
   #noteConflict(entry: Entry, status: number | undefined): boolean {
     const now = this.#parts.now()
     entry.conflictSince = status === 409 ? (entry.conflictSince ?? now) : undefined
@@ -819,10 +887,16 @@ export class Outbox {
 /** How often an onAnswer that keeps failing is run. With the backoff, that takes three days. */
 const ANSWER_ATTEMPTS = 440
 
-/** The pause before onAnswer is retried after a transient failure, such as an exhausted budget or a busy node. */
+/**
+ * The pause before onAnswer is retried after a transient failure, such as an exhausted budget or a
+ * busy node.
+ */
 const ANSWER_PAUSE_MS = 250
 
-/** How long such retries last in all, before the sender's later answers may overtake. A budget is renewed every minute. */
+/**
+ * How long such retries last in all, before the sender's later answers may overtake. A budget is
+ * renewed every minute.
+ */
 const FREE_RETRY_MS = 120_000
 
 const OVERFULL: Failure = {
@@ -883,7 +957,10 @@ function isRepetition({ envelope, isInherited }: Entry): boolean {
   return envelope.attempts > 0 || isInherited === true
 }
 
-/** The number of the current attempt, from 1. Waiting for an earlier attempt uses up none: that one may yet succeed. */
+/**
+ * The number of the current attempt, from 1. Waiting for an earlier attempt uses up none: that one
+ * may yet succeed.
+ */
 function attemptNumber({ envelope, conflicts = 0 }: Entry): number {
   return envelope.attempts + 1 - conflicts
 }

@@ -1,4 +1,5 @@
-// What the outbox (outbox.ts) and the inbox (inbox.ts) of a Raft group need from the rest of its leader, and how both judge the failure of an event.
+// What the outbox (outbox.ts) and the inbox (inbox.ts) of a Raft group need from the rest of its
+// leader, and how both judge the failure of an event.
 import type { Caller, ClientResponse, Failure, GetRequest, SendError } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import type { Change } from '../disk/journal.ts'
@@ -26,13 +27,17 @@ export interface OutboxParts extends LeaderParts {
   readonly isPaused: () => boolean
   /** Whether the leader's term is over. */
   readonly isOver: () => boolean
-  /** This node has to refuse something with this code. Returns whether it hands the group to a member that allows more. */
+  /**
+   * This node has to refuse something with this code. Returns whether it hands the group to a
+   * member that allows more.
+   */
   readonly refused: (code: string) => boolean
 }
 
 /**
- * Whether the failure is transient: the event failed for a reason that has nothing to do with its message or answer. A handler that
- * overfills its outbox or keeps calling has failed by itself, and retrying it would block the messages behind it.
+ * Whether the failure is transient: the event failed for a reason that has nothing to do with its
+ * message or answer. A handler that overfills its outbox or keeps calling has failed by itself, and
+ * retrying it would block the messages behind it.
  */
 export function isTransientFailure(failure: Failure): boolean {
   return (

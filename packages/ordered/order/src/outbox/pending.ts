@@ -1,9 +1,12 @@
-// The queue of a Raft group's outbox: the sends (messages and webhooks) that wait, and the latest that have failed. The leader keeps their
-// metadata, the envelopes, in memory, and reads their content from the group's state when it is needed. `born` is the id of the sender's
-// incarnation, which tells it from a later object with the same key. A send's `allowance` is how many further sends it may cause, which ends endless chains.
-// A lane (lanes.ts) is a queue in which sends wait for their attempts.
+// The queue of a Raft group's outbox: the sends (messages and webhooks) that wait, and the latest
+// that have failed. The leader keeps their metadata, the envelopes, in memory, and reads their
+// content from the group's state when it is needed. `born` is the id of the sender's incarnation,
+// which tells it from a later object with the same key. A send's `allowance` is how many further
+// sends it may cause, which ends endless chains. A lane (lanes.ts) is a queue in which sends wait
+// for their attempts.
 //
-// A method that returns changes has updated the memory already. The caller has to put those changes into the next entry of the log.
+// A method that returns changes has updated the memory already. The caller has to put those changes
+// into the next entry of the log.
 import {
   bareKey,
   type Failure,
@@ -44,7 +47,9 @@ import { idFrom, nameOfSend } from './saved.ts'
 export interface Entry {
   readonly serial: Serial
   envelope: Envelope
-  /** The send no longer waits. Lanes drop it, and an attempt that is in flight has no effect on it. */
+  /**
+   * The send no longer waits. Lanes drop it, and an attempt that is in flight has no effect on it.
+   */
   isRemoved?: true
   /** When this leader first ran its onAnswer. */
   triedSince?: Millis | undefined
@@ -52,7 +57,10 @@ export interface Entry {
   retry?: (() => void) | undefined
   /** An earlier leader, or another cluster, may have made an attempt that it did not record. */
   isInherited?: true
-  /** How many of its attempts under this leader met a 409, and so do not count against `maxAttempts`. */
+  /**
+   * How many of its attempts under this leader met a 409, and so do not count against
+   * `maxAttempts`.
+   */
   conflicts?: number | undefined
   /** Since when its destination has answered nothing but 409 to this leader. */
   conflictSince?: Millis | undefined
@@ -80,12 +88,16 @@ const LIMITS = {
   group: { sends: 20_000, bytes: 64 * 1024 * 1024 }
 }
 
-/** Messages and answers may fill an outbox this much further. Clients are refused first, so that work in progress can finish. */
+/**
+ * Messages and answers may fill an outbox this much further. Clients are refused first, so that
+ * work in progress can finish.
+ */
 const HEADROOM = 2
 
 /**
- * Clients may fill a group this much further with sends to targets that have less than PROMPT_SHARE of its limit waiting. So a destination or a
- * group that is down, and has filled the outbox, stops no sends to others.
+ * Clients may fill a group this much further with sends to targets that have less than PROMPT_SHARE
+ * of its limit waiting. So a destination or a group that is down, and has filled the outbox, stops
+ * no sends to others.
  */
 const RESERVE = 1.5
 const PROMPT_SHARE = 0.05
@@ -158,7 +170,10 @@ export class Pending {
     return new Set(waiting.map((entry) => this.idOf(entry)))
   }
 
-  /** An Idempotency-Key. The serial number alone would not do: a group that continues from a copy of its disk uses the same ones again. */
+  /**
+   * An Idempotency-Key. The serial number alone would not do: a group that continues from a copy of
+   * its disk uses the same ones again.
+   */
   newId(serial: Serial): string {
     const { secret, actor, group, store } = this.#parts
     return idFrom(`${secret} ${actor} ${group} ${serial} ${store.time}`)
@@ -174,13 +189,19 @@ export class Pending {
     return this.#bySender.get(senderOf({ from: bareKey(key), born }))?.entries ?? []
   }
 
-  /** Whether more sends wait than any group can have had when it was exported. An import is refused then. */
+  /**
+   * Whether more sends wait than any group can have had when it was exported. An import is refused
+   * then.
+   */
   get isOverfull(): boolean {
     const { sends, bytes } = LIMITS.group
     return this.entries.size > HEADROOM * sends || this.#all.bytes > HEADROOM * bytes
   }
 
-  /** Why there is no room for the sends, if so. `born` is empty for an object that the event creates. */
+  /**
+   * Why there is no room for the sends, if so. `born` is empty for an object that the event
+   * creates.
+   */
   roomFailure(
     key: Key,
     born: string,
@@ -257,7 +278,10 @@ export class Pending {
     return { entries, changes }
   }
 
-  /** Takes over a send from an export, or a dead letter. @param born of the object that gets its answer */
+  /**
+   * Takes over a send from an export, or a dead letter.
+   * @param born of the object that gets its answer
+   */
   restore(send: SavedSend, born: string, serial: Serial): { entry: Entry; changes: Change[] } {
     const { envelope, answer } = send
     const entry = {
@@ -410,7 +434,10 @@ export class Pending {
 
 const UNTRIED = { attempts: 0, isAnswered: false, error: undefined }
 
-/** Sends outlive their sender. A later object with its key is another sender, with its own limits and turns. */
+/**
+ * Sends outlive their sender. A later object with its key is another sender, with its own limits
+ * and turns.
+ */
 export function senderOf({ from, born }: Pick<Envelope, 'from' | 'born'>): string {
   return `${born} ${from}`
 }

@@ -1,16 +1,23 @@
-// The outbox's retry policy: the backoff between attempts, and which responses to a webhook count as success, or as worth a retry.
+// The outbox's retry policy: the backoff between attempts, and which responses to a webhook count
+// as success, or as worth a retry.
 import { type Millis, type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import { type Answer, sendError } from './format.ts'
 import type { WebhookResult } from './transport.ts'
 
-/** `short` is for messages, which wait for a node or a budget. `long` is for webhooks and a failing onAnswer, which may need a person. */
+/**
+ * `short` is for messages, which wait for a node or a budget. `long` is for webhooks and a failing
+ * onAnswer, which may need a person.
+ */
 export const BACKOFF = {
   short: { firstMs: 100, longestMs: 5_000 },
   long: { firstMs: 1_000, longestMs: 600_000 }
 }
 
-/** How many attempts a workflow's request gets if no response comes. The pauses add up to a minute. Timeouts are slow, so they get fewer. */
+/**
+ * How many attempts a workflow's request gets if no response comes. The pauses add up to a minute.
+ * Timeouts are slow, so they get fewer.
+ */
 export function attemptsAt({ code }: SendError): number {
   return code === 'TIMEOUT' ? 2 : 7
 }
@@ -18,7 +25,10 @@ export function attemptsAt({ code }: SendError): number {
 /** The longest pause between the attempts at a workflow's request, whose run is waiting. */
 export const REQUEST_PAUSE_MS = 40_000
 
-/** Whether a response with this status says "try again", and so tells nothing about an earlier attempt. */
+/**
+ * Whether a response with this status says "try again", and so tells nothing about an earlier
+ * attempt.
+ */
 export function isTransient(status: number): boolean {
   return status >= 500 || status === 408 || status === 429
 }
@@ -27,7 +37,8 @@ export function isTransient(status: number): boolean {
 const RETRY_AFTER_MS = 3_600_000
 
 /**
- * The pause after this many failed attempts. It doubles each time. Up to a fifth is added, so that sends which failed together spread out.
+ * The pause after this many failed attempts. It doubles each time. Up to a fifth is added, so that
+ * sends which failed together spread out.
  * @param name decides the added part, because cores have no randomness
  */
 export function jitteredBackoffMs(
@@ -41,7 +52,8 @@ export function jitteredBackoffMs(
 }
 
 /**
- * Judges the result of an attempt at a webhook. `answer` applies if this attempt is the last. `retryInMs`, the least pause, is set if a retry could help.
+ * Judges the result of an attempt at a webhook. `answer` applies if this attempt is the last.
+ * `retryInMs`, the least pause, is set if a retry could help.
  * @param mayOverlap an earlier attempt may still be running at the destination
  */
 export function judge(
@@ -56,7 +68,8 @@ export function judge(
   const { status, body: value, missingBody, retryAfterMs } = result
   if (status >= 200 && status < 300) return { answer: { status, value, missingBody } }
   const said = `the destination answered ${status}${missingBody ? MISSING[missingBody] : ''}`
-  // The IETF's draft for Idempotency-Key has a destination answer 409 while it works on an earlier request with the same key.
+  // The IETF's draft for Idempotency-Key has a destination answer 409 while it works on an earlier
+  // request with the same key.
   const isRunning = status === 409 && (mayOverlap || retryAfterMs !== undefined)
   const redirect = status >= 300 && status < 400 ? '; redirects are not followed' : ''
   const remark = isRunning ? '; an earlier attempt may still be running' : redirect

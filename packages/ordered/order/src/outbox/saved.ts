@@ -1,10 +1,14 @@
-// Reads the outbox and the inbox of a group for an export or a restore, from a leader's state or from a disk.
+// Reads the outbox and the inbox of a group for an export or a restore, from a leader's state or
+// from a disk.
 //
-// A message may wait in its sender's outbox although it has taken effect: its answer is on the way. The receiver's group then has that
-// answer (inbox.ts), and the export takes it along, so that the message is not delivered again.
+// A message may wait in its sender's outbox although it has taken effect: its answer is on the way.
+// The receiver's group then has that answer (inbox.ts), and the export takes it along, so that the
+// message is not delivered again.
 //
-// A send is stored in parts (format.ts): its envelope, which is its metadata, its content, and its answer. Their keys have its serial number, which orders
-// the sends of a group. `born` tells a sender from a later object with the same key. The `allowance` is how many further sends it may cause.
+// A send is stored in parts (format.ts): its envelope, which is its metadata, its content, and its
+// answer. Their keys have its serial number, which orders the sends of a group. `born` tells a
+// sender from a later object with the same key. The `allowance` is how many further sends it may
+// cause.
 import { sha256, textKey, under } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, OBJECT } from '../objects/format.ts'
@@ -34,8 +38,8 @@ export interface GroupName {
 }
 
 /**
- * The name of a send, which is the same under every leader. A message has no stored id, and a webhook may
- * lack one.
+ * The name of a send, which is the same under every leader. A message has no stored id, and a
+ * webhook may lack one.
  */
 export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
   return (
@@ -54,7 +58,8 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
     const [first] = view.scan(under(prefix))
     return first !== undefined
   }
-  // Any key of the inbox shows that the group has received messages. The wide ones are for clusters with more than 256 groups.
+  // Any key of the inbox shows that the group has received messages. The wide ones are for clusters
+  // with more than 256 groups.
   const { inbox, floor, wideInbox, wideFloor } = OUTBOX_KEYS
   const hasReceived = [inbox, floor, wideInbox, wideFloor].some(hasAny)
   const sends: SendsPage['sends'][number][] = []

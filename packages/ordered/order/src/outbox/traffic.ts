@@ -1,5 +1,6 @@
-// Counts the messages that the instances of a group have received, by the classes of sender and receiver. The log entry with a message's changes also
-// changes its count. `halley undo` compares the counts with those in its save, to learn which classes have exchanged messages since.
+// Counts the messages that the instances of a group have received, by the classes of sender and
+// receiver. The log entry with a message's changes also changes its count. `halley undo` compares
+// the counts with those in its save, to learn which classes have exchanged messages since.
 import { classOfSender, type Failure, isClassName, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { stored } from '../disk/layout.ts'
@@ -15,7 +16,10 @@ const COUNT = stored(whole())
 /** `SENDER/RECEIVER`, and the number of messages. */
 export const TRAFFIC = list(pair(text(1_024), whole()), PAIRS)
 
-/** A damaged count restarts at 0. It then differs from any saved count above 0, so an undo assumes that messages were exchanged. */
+/**
+ * A damaged count restarts at 0. It then differs from any saved count above 0, so an undo assumes
+ * that messages were exchanged.
+ */
 function countIn(bytes: Uint8Array | undefined): number {
   return COUNT.tryDecode(bytes) ?? 0
 }

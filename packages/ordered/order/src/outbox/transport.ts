@@ -1,5 +1,5 @@
-// Connects the outboxes and inboxes of this node's groups with the world: other groups through the router, and everything else through
-// effects, whose answers come back as inputs.
+// Connects the outboxes and inboxes of this node's groups with the world: other groups through the
+// router, and everything else through effects, whose answers come back as inputs.
 import {
   type ClassVersion,
   type EncodedValue,
@@ -44,23 +44,35 @@ export interface HttpRequest
   extends Pick<Webhook, 'id' | 'from' | 'sender' | 'destination' | 'method' | 'path'>,
     RequestContent {}
 
-/** A head, any number of chunks and the end arrive in this order. A problem may take the place of each, and nothing follows it. */
+/**
+ * A head, any number of chunks and the end arrive in this order. A problem may take the place of
+ * each, and nothing follows it.
+ */
 export type ResponseEvent =
   | { readonly head: ResponseHead }
   | { readonly chunk: Uint8Array }
   | { readonly isEnd: true }
   | Extract<WebhookResult, { readonly problem: string }>
 
-/** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a transient failure. */
+/**
+ * The version that an instance should have, or why there is none: CLASS_UNKNOWN,
+ * OUTBOX_UNSUPPORTED, or a transient failure.
+ */
 export type ClassResult = ClassVersion | Failure | { readonly answer: Answer }
 
-/** A workflow's call of a query function. The class answers it without an instance, so the result is an `answer`, or a transient failure. */
+/**
+ * A workflow's call of a query function. The class answers it without an instance, so the result is
+ * an `answer`, or a transient failure.
+ */
 export type QueryLetter = Pick<Letter, 'from' | 'method' | 'args'>
 
 export type OutboxEffect =
   /** One attempt at a webhook. Answered by `order.posted`, at the latest when its time is up. */
   | { readonly type: 'order.post'; readonly id: number; readonly webhook: Webhook }
-  /** One attempt at the request of a workflow. Answered by `order.response`, any number of times, until `order.disconnect`. */
+  /**
+   * One attempt at the request of a workflow. Answered by `order.response`, any number of times,
+   * until `order.disconnect`.
+   */
   | { readonly type: 'order.request'; readonly id: number; readonly request: HttpRequest }
   | { readonly type: 'order.disconnect'; readonly id: number }
   /** Which version should the instance with this key have? Answered by `order.class`. */
@@ -92,7 +104,10 @@ export class NodeTransport {
     this.#emit = emit
   }
 
-  /** Takes messages to the leader of their receiver's group. An unexpected reply gives no `answers`, which the outbox counts as a failed attempt. */
+  /**
+   * Takes messages to the leader of their receiver's group. An unexpected reply gives no `answers`,
+   * which the outbox counts as a failed attempt.
+   */
   deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void {
     this.#router.ask({ kind: 'deliver', ...delivery }, delivery.key, (outcome) => {
       if ('code' in outcome || outcome.kind === 'delivered') done(outcome)
@@ -113,7 +128,10 @@ export class NodeTransport {
     return () => this.#posts.delete(id)
   }
 
-  /** Makes an HTTP request for a workflow, and calls `take` for each event. The returned function closes the connection. */
+  /**
+   * Makes an HTTP request for a workflow, and calls `take` for each event. The returned function
+   * closes the connection.
+   */
   request(request: HttpRequest, take: (event: ResponseEvent) => void): () => void {
     const id = this.#nextId++
     this.#requests.set(id, take)

@@ -1,4 +1,5 @@
-// The entries of a Raft log, and their encoding. Every write passes through it, so the encoder and decoder are written by hand for speed.
+// The entries of a Raft log, and their encoding. Every write passes through it, so the encoder and
+// decoder are written by hand for speed.
 import { KEY_BYTES, LARGE_RECORD_BYTES, Reader, WireError, Writer } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { type Codec, checked, latin1, orUndefined, whole } from '../wire/codec.ts'
@@ -6,8 +7,8 @@ import { READ_CHANGES } from './entry-size.ts'
 import { MEMBERS, type Members } from './members.ts'
 
 /**
- * The state machine is a sorted map, and an entry says which keys to set and remove. So applying an entry runs no code, and applying it
- * twice is harmless.
+ * The state machine is a sorted map, and an entry says which keys to set and remove. So applying an
+ * entry runs no code, and applying it twice is harmless.
  */
 export interface Entry {
   readonly term: number
@@ -41,8 +42,9 @@ const NEW_MEMBERS = orUndefined(MEMBERS)
 const NO_BYTES = new Uint8Array(0)
 
 /**
- * An entry with its bytes. It is encoded once, by its leader, and each member stores and sends these bytes. A follower leaves the changes
- * encoded, since a checkpoint needs only the last value of each key.
+ * An entry with its bytes. It is encoded once, by its leader, and each member stores and sends
+ * these bytes. A follower leaves the changes encoded, since a checkpoint needs only the last value
+ * of each key.
  */
 class EncodedEntry implements Entry {
   readonly term: number
@@ -146,7 +148,10 @@ function valueIn(bytes: Uint8Array, start: number, end: number): Uint8Array | nu
   return start === end ? null : bytes.subarray(start, end)
 }
 
-/** The last value of each key in a run of entries, which are added from the last to the first. Overwritten values are not decoded. */
+/**
+ * The last value of each key in a run of entries, which are added from the last to the first.
+ * Overwritten values are not decoded.
+ */
 export class LastValues {
   readonly values = new Map<string, Uint8Array | null>()
   /** The key, start and end of each change of the current entry. */

@@ -1,10 +1,11 @@
 // How large an entry of the log may be. Every member has to store it and receive it in one message.
 //
-// The leader keeps to the limits while it puts an entry together. An event that does not fit is refused (objects/event-drafter.ts). An index
-// whose changes do not fit is built again, and a consistent snapshot that cannot save the former values is given up.
+// The leader keeps to the limits while it puts an entry together. An event that does not fit is
+// refused (objects/event-drafter.ts). An index whose changes do not fit is built again, and a
+// consistent snapshot that cannot save the former values is given up.
 //
-// A stored log may have larger entries. Members read those, and once one is applied, a follower gets a
-// snapshot in place of it.
+// A stored log may have larger entries. Members read those, and once one is applied, a follower
+// gets a snapshot in place of it.
 import { LARGE_RECORD_BYTES, STORED_VALUE_BYTES } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import { allVoters, type Members } from './members.ts'
@@ -15,8 +16,8 @@ export interface EntrySize {
 }
 
 /**
- * A message may be 64 KiB larger than the largest record. The other messages of the packet take at most half
- * of that.
+ * A message may be 64 KiB larger than the largest record. The other messages of the packet take at
+ * most half of that.
  */
 export const ENTRY_LIMITS: EntrySize = { changes: 10_000, bytes: LARGE_RECORD_BYTES + 32 * 1024 }
 
@@ -29,7 +30,10 @@ export const ENTRY_ROOM: EntrySize = {
   bytes: ENTRY_LIMITS.bytes - RESERVE.bytes
 }
 
-/** The entries of a sole voter only have to fit onto its disk. A member that joins later gets a snapshot in place of them (log.ts). */
+/**
+ * The entries of a sole voter only have to fit onto its disk. A member that joins later gets a
+ * snapshot in place of them (log.ts).
+ */
 const SOLE_ROOM: EntrySize = { ...ENTRY_ROOM, bytes: STORED_VALUE_BYTES - RESERVE.bytes }
 
 /** What an event may take of an entry, without indexes and snapshots. */
@@ -38,8 +42,8 @@ export function eventRoom(members: Members): EntrySize {
 }
 
 /**
- * The most changes in an entry that can be read. A stored one has under 25,000, each saved for up to four
- * snapshots.
+ * The most changes in an entry that can be read. A stored one has under 25,000, each saved for up
+ * to four snapshots.
  */
 export const READ_CHANGES = 125_000
 

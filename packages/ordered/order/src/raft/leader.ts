@@ -1,6 +1,8 @@
-// The Raft leader: a member's role for one term. It replicates the log, commits, confirms reads, changes the members and hands over.
-// Section numbers are those of Ongaro's dissertation. A round is a numbered wave of heartbeats, whose answers confirm the leadership.
-// The log (log.ts) is applied to the state up to its `checkpoint`, and dropped up to its `base`. The journal writes to the disk that all groups share.
+// The Raft leader: a member's role for one term. It replicates the log, commits, confirms reads,
+// changes the members and hands over. Section numbers are those of Ongaro's dissertation. A round
+// is a numbered wave of heartbeats, whose answers confirm the leadership. The log (log.ts) is
+// applied to the state up to its `checkpoint`, and dropped up to its `base`. The journal writes to
+// the disk that all groups share.
 //
 // Each follower is in one of three modes:
 //
@@ -9,12 +11,14 @@
 //    │  └── a mismatch, or silence ◄┘
 //    └── it needs entries that were dropped ──► installing a snapshot ──► streaming
 //
-// Under load, entries go at once only to the followers that formed the last majority. The others are spares, and get them every SPARE_MS, which saves
-// them most messages and syncs. At that moment all followers compete for the next majority. So a follower that has become slow or has died delays one
-// commit, by at most SPARE_DEADLINE_MS.
+// Under load, entries go at once only to the followers that formed the last majority. The others
+// are spares, and get them every SPARE_MS, which saves them most messages and syncs. At that moment
+// all followers compete for the next majority. So a follower that has become slow or has died
+// delays one commit, by at most SPARE_DEADLINE_MS.
 //
-// A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart, and its followers wait that much longer
-// (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
+// A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart,
+// and its followers wait that much longer (as in CockroachDB). It quiesces once all followers have
+// answered a heartbeat that says so. Any request unquiesces it.
 import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import { type Entry, entryOf } from './entries.ts'
@@ -32,9 +36,15 @@ import { type Checkpoint, FULL, type MessageOf, type Pace, type RaftMessage } fr
 export interface RaftTimes {
   /** Milliseconds between the heartbeats of a group's leader. */
   readonly heartbeatMs: number
-  /** Milliseconds of its leader's silence, plus up to 40 % at random, after which a member of a group starts an election. */
+  /**
+   * Milliseconds of its leader's silence, plus up to 40 % at random, after which a member of a
+   * group starts an election.
+   */
   readonly electionMs: number
-  /** Milliseconds without requests after which a group quiesces, and between its heartbeats while it is quiescent. */
+  /**
+   * Milliseconds without requests after which a group quiesces, and between its heartbeats while it
+   * is quiescent.
+   */
   readonly restMs: number
 }
 
@@ -69,7 +79,10 @@ export interface Follower {
   match: number
   /** The next entry to send. */
   next: number
-  /** An object while a snapshot is installed: its checkpoint, and the last key that the follower has. */
+  /**
+   * An object while a snapshot is installed: its checkpoint, and the last key that the follower
+   * has.
+   */
   mode: 'probing' | 'streaming' | { readonly checkpoint: Checkpoint; upTo: string }
   /** The latest round that it has answered. */
   round: number
@@ -84,7 +97,10 @@ export interface Follower {
   isLost: boolean
   /** The follower is installing a snapshot, or has not caught up since. */
   isCopying: boolean
-  /** The last commit did not need this follower, so new entries for it are deferred (see the header). */
+  /**
+   * The last commit did not need this follower, so new entries for it are deferred (see the
+   * header).
+   */
   isSpare?: boolean
   /** The latest round in which it said that its disk is full. */
   fullRound?: number
@@ -98,7 +114,10 @@ function hasFreeDisk(follower: Follower): boolean {
   return !hasFullDisk(follower)
 }
 
-/** An answer that waits until its entries are committed and, for a read, until its round is confirmed. */
+/**
+ * An answer that waits until its entries are committed and, for a read, until its round is
+ * confirmed.
+ */
 interface Held {
   readonly index: number
   readonly round: number
@@ -109,13 +128,19 @@ function isDue({ index, round }: Held, commit: number, confirmed: number): boole
   return index <= commit && round <= confirmed
 }
 
-/** Bytes in flight to one follower. Larger messages take another lane of the connection, where later ones would overtake them. */
+/**
+ * Bytes in flight to one follower. Larger messages take another lane of the connection, where later
+ * ones would overtake them.
+ */
 const WINDOW_BYTES = 48 * 1024
 
 /** Rounds in flight. Further reads share the next one. */
 const ROUNDS = 4
 
-/** How often the spares get new entries, and how long they wait at most if no further entry comes (see the header). */
+/**
+ * How often the spares get new entries, and how long they wait at most if no further entry comes
+ * (see the header).
+ */
 const SPARE_MS = 10
 const SPARE_DEADLINE_MS = 12
 
@@ -123,11 +148,16 @@ const LONGEST_RETRY_MS = 8_000
 
 export class Leader {
   readonly term: number
-  /** All other voters, and the members that are catching up before they get a vote (section 4.2.1). */
+  /**
+   * All other voters, and the members that are catching up before they get a vote (section 4.2.1).
+   */
   readonly followers = new Map<MemberId, Follower>()
   /** Sees each piece of a snapshot before it is sent. Undefined: do not send it. */
   inspect: (member: MemberId, pairs: Pair[]) => Pair[] | undefined = (_, pairs) => pairs
-  /** Appends the entry that is still being put together, if there is one. It is called before anything relies on the end of the log. */
+  /**
+   * Appends the entry that is still being put together, if there is one. It is called before
+   * anything relies on the end of the log.
+   */
   seal = (): void => {}
   readonly #init: LeaderInit
   readonly #log: Log
@@ -175,7 +205,9 @@ export class Leader {
     return this.#commit
   }
 
-  /** Whether the members are committed and final, so that they may be changed again (section 4.1). */
+  /**
+   * Whether the members are committed and final, so that they may be changed again (section 4.1).
+   */
   get isSettled(): boolean {
     const { index, members } = this.#log.configuration
     return this.#commit >= Math.max(index, this.#first) && members.outgoing === undefined
@@ -195,7 +227,9 @@ export class Leader {
     return this.#isQuiescent
   }
 
-  /** Whether each follower has answered since the group was last quiescent, or has had its time to. */
+  /**
+   * Whether each follower has answered since the group was last quiescent, or has had its time to.
+   */
   get isFresh(): boolean {
     return this.#all(({ round, heardAt }) => round >= this.#wakeRound || this.#isSilent(heardAt))
   }
@@ -216,8 +250,10 @@ export class Leader {
   }
 
   /**
-   * Whether entries are kept for this follower. One that is behind the checkpoint gets a snapshot instead in two cases. Its disk is full, so it cannot take
-   * the entries that grow the data, whereas a snapshot includes the later deletions. Or it is silent while this node's disk is full.
+   * Whether entries are kept for this follower. One that is behind the checkpoint gets a snapshot
+   * instead in two cases. Its disk is full, so it cannot take the entries that grow the data,
+   * whereas a snapshot includes the later deletions. Or it is silent while this node's disk is
+   * full.
    */
   readonly #needsLog = (follower: Follower): boolean => {
     if (follower.isLost) return false
@@ -246,7 +282,10 @@ export class Leader {
     )
   }
 
-  /** Hands over if the other members have room, and a majority without this one. Returns whether it does. */
+  /**
+   * Hands over if the other members have room, and a majority without this one. Returns whether it
+   * does.
+   */
   yieldToRoom(): boolean {
     const to = this.members.voters.find((member) => this.#hasRoom(member))
     if (to === undefined || !isMajority(this.members, (member) => this.#hasRoom(member)))
@@ -265,7 +304,10 @@ export class Leader {
     )
   }
 
-  /** The lowest index reached by the followers that are catching up from a snapshot, and still answer. They need all entries since it began. */
+  /**
+   * The lowest index reached by the followers that are catching up from a snapshot, and still
+   * answer. They need all entries since it began.
+   */
   get copied(): number {
     const since = this.#init.now() - 2 * LONGEST_RETRY_MS
     return this.#reached(
@@ -306,13 +348,19 @@ export class Leader {
     return index
   }
 
-  /** Calls `release` when the log as it is now is committed. It is not called if the term ends before. */
+  /**
+   * Calls `release` when the log as it is now is committed. It is not called if the term ends
+   * before.
+   */
   afterCommit(release: () => void): void {
     this.seal()
     this.#held.push({ index: this.#log.last.index, round: 0, release })
   }
 
-  /** Like `afterCommit`, for a read. A majority must also confirm that no later leader had been elected when it was made (section 6.4). */
+  /**
+   * Like `afterCommit`, for a read. A majority must also confirm that no later leader had been
+   * elected when it was made (section 6.4).
+   */
   afterConfirmation(release: () => void): void {
     this.seal()
     this.unquiesce()
@@ -342,7 +390,10 @@ export class Leader {
     this.#retry(follower)
   }
 
-  /** Changes the voters by joint consensus (section 4.3). The members must be settled, and the new ones must be followers. */
+  /**
+   * Changes the voters by joint consensus (section 4.3). The members must be settled, and the new
+   * ones must be followers.
+   */
   reconfigure(voters: readonly MemberId[]): void {
     if (!this.isSettled)
       return this.#init.broken('change the members before the last change is committed')
@@ -350,7 +401,10 @@ export class Leader {
     this.append([], { voters, outgoing, ...(isForming ? { isForming } : {}) })
   }
 
-  /** Has a voter take over as soon as it has the whole log (section 3.10). The caller stops taking new requests meanwhile. */
+  /**
+   * Has a voter take over as soon as it has the whole log (section 3.10). The caller stops taking
+   * new requests meanwhile.
+   */
   handOver(to: MemberId): void {
     this.unquiesce()
     this.#transfer = { to, until: this.#init.now() + this.#init.times.electionMs }
@@ -358,8 +412,9 @@ export class Leader {
   }
 
   /**
-   * Sends what is due. New entries wait while the disk is busy, so that one message carries all that share a sync. The leader's own write
-   * runs in parallel with the followers' (section 10.2.1).
+   * Sends what is due. New entries wait while the disk is busy, so that one message carries all
+   * that share a sync. The leader's own write runs in parallel with the followers' (section
+   * 10.2.1).
    */
   flush(): void {
     const { journal, now } = this.#init
@@ -393,7 +448,10 @@ export class Leader {
     if (this.#init.isCurrent()) this.#advance()
   }
 
-  /** Sends the heartbeats, and steps down if no majority answers. @param mayQuiesce nothing else in the group needs frequent heartbeats */
+  /**
+   * Sends the heartbeats, and steps down if no majority answers.
+   * @param mayQuiesce nothing else in the group needs frequent heartbeats
+   */
   beat(mayQuiesce: boolean): void {
     const { now, times, member: own, stepDown } = this.#init
     if (this.#isQuiescent) this.#resume()
@@ -490,7 +548,8 @@ export class Leader {
 
   #mismatch(follower: Follower, { previous, hint, round }: MessageOf<'mismatch'>): void {
     const { mode, match, next, matchRound } = follower
-    // The follower lacks what it had acknowledged before this round began, so its disk has gone back in time.
+    // The follower lacks what it had acknowledged before this round began, so its disk has gone
+    // back in time.
     if (previous <= match && round > matchRound) follower.isLost = true
     const isCurrent =
       previous > match && (mode === 'streaming' || (mode === 'probing' && previous === next - 1))
@@ -518,7 +577,8 @@ export class Leader {
   #retry(follower: Follower): void {
     const { mode, heardAt } = follower
     const { now } = this.#init
-    // A probe is small. Entries and pieces of a snapshot may only be slow, so each retry of these waits longer.
+    // A probe is small. Entries and pieces of a snapshot may only be slow, so each retry of these
+    // waits longer.
     if (mode !== 'probing') follower.retryMs = Math.min(2 * follower.retryMs, LONGEST_RETRY_MS)
     follower.retryAt = now() + (mode === 'probing' ? 0 : follower.retryMs)
     if (mode === 'streaming') follower.mode = 'probing'
@@ -526,13 +586,17 @@ export class Leader {
     else this.#probe(follower)
   }
 
-  /** Asks whether the follower has the entry before `next`, or sends the next piece of a snapshot if that entry was dropped. */
+  /**
+   * Asks whether the follower has the entry before `next`, or sends the next piece of a snapshot if
+   * that entry was dropped.
+   */
   #probe(follower: Follower): void {
     if (follower.isLost) return
     const { base, checkpoint } = this.#log
     const needed =
       typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
-    // A follower with a full disk starts each pass from the latest checkpoint, whose state may have shrunk.
+    // A follower with a full disk starts each pass from the latest checkpoint, whose state may have
+    // shrunk.
     const beginsAgain =
       typeof follower.mode === 'object' && follower.mode.upTo === '' && hasFullDisk(follower)
     if (needed < base.index || beginsAgain) follower.mode = { checkpoint, upTo: '' }
@@ -563,7 +627,10 @@ export class Leader {
     return true
   }
 
-  /** A heartbeat names an entry that the follower is known to have, so it cannot overtake anything. Index 0 is in every log. */
+  /**
+   * A heartbeat names an entry that the follower is known to have, so it cannot overtake anything.
+   * Index 0 is in every log.
+   */
   #heartbeat({ member, match, isLost }: Follower, pace: Pace): void {
     if (!isLost) this.#send(member, match < this.#log.base.index ? 0 : match, [], pace)
   }
@@ -586,7 +653,9 @@ export class Leader {
 
   // ── commitment ──
 
-  /** Advances the commit index to what a majority has, and releases the answers that waited for it. */
+  /**
+   * Advances the commit index to what a majority has, and releases the answers that waited for it.
+   */
   #advance(): void {
     const { committed, touched } = this.#init
     const index = reachedByMajority(this.members, this.#matchOf)
@@ -633,14 +702,20 @@ export class Leader {
     if (!isVoter(members, this.#init.member)) this.resign(members.voters)
   }
 
-  /** Steps down at once, and tells the one of these voters that has the longest log to start an election. */
+  /**
+   * Steps down at once, and tells the one of these voters that has the longest log to start an
+   * election.
+   */
   resign(voters: readonly MemberId[]): void {
     const [successor] = voters.toSorted((a, b) => this.#of(b).match - this.#of(a).match)
     if (successor !== undefined) this.#init.send(successor, { type: 'campaign', term: this.term })
     this.#init.stepDown()
   }
 
-  /** Tells the successor in a handover to start its election, once it has the whole log and no answer is held. */
+  /**
+   * Tells the successor in a handover to start its election, once it has the whole log and no
+   * answer is held.
+   */
   #urge(): void {
     const to = this.#transfer?.to
     const { index } = this.#log.last

@@ -4,12 +4,14 @@
 //   dropped │ kept for laggards │ applied at the next checkpoint │ may be overwritten │
 //           │   on disk only    │               on disk and in memory                 │
 //
-// Only the leader reads the state, and it sees its whole log on top of it (objects/view.ts). So entries are applied lazily, in checkpoints,
-// and a key that changes often is written once for each.
+// Only the leader reads the state, and it sees its whole log on top of it (objects/view.ts). So
+// entries are applied lazily, in checkpoints, and a key that changes often is written once for
+// each.
 //
-// The state is fuzzy, as in ZooKeeper: each key has the value of some committed index at or after the checkpoint. Entries only set and remove
-// keys, so replaying the log from the checkpoint makes the state exact, and every leader has all committed entries. Therefore a checkpoint
-// need not be atomic, and a snapshot can be read from a state that keeps changing and be written in place.
+// The state is fuzzy, as in ZooKeeper: each key has the value of some committed index at or after
+// the checkpoint. Entries only set and remove keys, so replaying the log from the checkpoint makes
+// the state exact, and every leader has all committed entries. Therefore a checkpoint need not be
+// atomic, and a snapshot can be read from a state that keeps changing and be written in place.
 import { type Span, under } from '@halley/model'
 import {
   changeBytes,
@@ -26,11 +28,17 @@ import type { Members } from './members.ts'
 import type { Checkpoint, Position } from './messages.ts'
 
 export interface LogLimits {
-  /** Applied entries that a group keeps for a member that lags. One that lags further gets a snapshot. */
+  /**
+   * Applied entries that a group keeps for a member that lags. One that lags further gets a
+   * snapshot.
+   */
   readonly logEntries: number
   /** Bytes of applied entries that a group keeps for a member that lags. */
   readonly logBytes: number
-  /** Bytes in one message of a group's entries, or in one piece of its snapshot. A single entry or value may be larger. */
+  /**
+   * Bytes in one message of a group's entries, or in one piece of its snapshot. A single entry or
+   * value may be larger.
+   */
   readonly pieceBytes: number
 }
 
@@ -46,8 +54,9 @@ interface Item {
 const PIECE_KEYS = 2_000
 
 /**
- * The log may be this many times longer than its limits while a member catches up from a snapshot. Copying a gigabyte takes minutes, and
- * has to begin again if the entries since its start are dropped.
+ * The log may be this many times longer than its limits while a member catches up from a snapshot.
+ * Copying a gigabyte takes minutes, and has to begin again if the entries since its start are
+ * dropped.
  */
 const COPY_PATIENCE = 16
 
@@ -70,9 +79,15 @@ export class Log {
   ticket: Ticket = 0
   /** The last write to the state. */
   #stateTicket: Ticket = 0
-  /** The log could be read only up to `last`. Such a log must not vote, but is good enough for a recovery. */
+  /**
+   * The log could be read only up to `last`. Such a log must not vote, but is good enough for a
+   * recovery.
+   */
   readonly isCutShort: boolean
-  /** Why the entry after `last` cannot be read, if its checksum is right. A later version may have written it. */
+  /**
+   * Why the entry after `last` cannot be read, if its checksum is right. A later version may have
+   * written it.
+   */
   #unreadable: string | undefined
 
   /** Reads the log from the disk. @throws Damaged if its checkpoint cannot be read */
@@ -160,7 +175,10 @@ export class Log {
     )
   }
 
-  /** The entries from an index on that fit into one message. Undefined if a snapshot has to replace them: they were dropped, for example. */
+  /**
+   * The entries from an index on that fit into one message. Undefined if a snapshot has to replace
+   * them: they were dropped, for example.
+   */
   piece(from: number): Entry[] | undefined {
     if (from <= this.#base.index) return undefined
     const last = Math.min(this.last.index, from + PIECE_KEYS - 1)
@@ -219,7 +237,8 @@ export class Log {
   }
 
   /**
-   * Applies the committed entries to the state, and drops the entries that nobody needs. `done` is called when that is durable.
+   * Applies the committed entries to the state, and drops the entries that nobody needs. `done` is
+   * called when that is durable.
    * @param shared all members have the log up to here
    * @param copied the members that are catching up from a snapshot have it up to here
    */
@@ -247,11 +266,15 @@ export class Log {
       this.#adopt(checkpoint, base)
       done()
     })
-    // The dropped entries are deleted only after the checkpoint is durable, because until then they are still read from the disk.
+    // The dropped entries are deleted only after the checkpoint is durable, because until then they
+    // are still read from the disk.
     this.#journal.after(this.#stateTicket, this.#dropper(this.#base.index, base.index))
   }
 
-  /** The last index up to which the disk has room to apply the entries. A later entry may remove what an earlier one has set. */
+  /**
+   * The last index up to which the disk has room to apply the entries. A later entry may remove
+   * what an earlier one has set.
+   */
   #affordable(commit: number): number {
     const room = this.#journal.checkpointRoom
     let { index: last } = this.#checkpoint
@@ -267,7 +290,10 @@ export class Log {
     return last
   }
 
-  /** The last entry to drop. The log keeps what the members still need (`shared`, `copied`), as far as its limits allow. */
+  /**
+   * The last entry to drop. The log keeps what the members still need (`shared`, `copied`), as far
+   * as its limits allow.
+   */
   #nextBase(commit: number, shared: number, copied: number): Position {
     const { logEntries, logBytes } = this.#limits
     const keeping = (wanted: number, times: number): number => {
@@ -297,9 +323,11 @@ export class Log {
   }
 
   /**
-   * Replaces a range of the state by a piece of a snapshot. The state must have no write in flight. Returns the key up to which it got, which
-   * is short of the piece's end if the range held very many keys, or undefined if it has reached the end of the state.
-   * @param mayGrow false on a full disk: a key then keeps its value unless the new one is shorter, and the caller has to make another pass
+   * Replaces a range of the state by a piece of a snapshot. The state must have no write in flight.
+   * Returns the key up to which it got, which is short of the piece's end if the range held very
+   * many keys, or undefined if it has reached the end of the state.
+   * @param mayGrow false on a full disk: a key then keeps its value unless the new one is shorter,
+   *   and the caller has to make another pass
    */
   replace(
     after: string,
@@ -327,7 +355,10 @@ export class Log {
     return upTo
   }
 
-  /** The state is that of a snapshot now. The log lacks the snapshot's last entry, so nothing of it is worth keeping. */
+  /**
+   * The state is that of a snapshot now. The log lacks the snapshot's last entry, so nothing of it
+   * is worth keeping.
+   */
   restart(checkpoint: Checkpoint): void {
     this.truncate(checkpoint.index)
     const drop = this.#dropper(this.#base.index, this.last.index)

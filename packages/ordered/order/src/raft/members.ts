@@ -1,8 +1,9 @@
-// The members of a Raft group, and what counts as their majority (Ongaro's Raft dissertation, section 4.3).
+// The members of a Raft group, and what counts as their majority (Ongaro's Raft dissertation,
+// section 4.3).
 //
-// A member is more than a node: its id also has a random number that is stored with the group's log. Raft assumes that a member
-// remembers its votes and entries. A node that has lost its disk has lost that number too, so it cannot act as the member it was. It joins
-// again as a new member.
+// A member is more than a node: its id also has a random number that is stored with the group's
+// log. Raft assumes that a member remembers its votes and entries. A node that has lost its disk
+// has lost that number too, so it cannot act as the member it was. It joins again as a new member.
 import { memoize, type NodeId, REPLICAS, readNode, Writer } from '@halley/model'
 import { type Codec, FLAG, flagged, list, optional, type TypeOf } from '../wire/codec.ts'
 
@@ -24,7 +25,10 @@ const bytesOf = memoize(REMEMBERED, (member: MemberId) => {
   return memberWriter.copied()
 })
 
-/** Cache of the member id last read with each nonce. The very same string for each message is faster to compare and to look up. */
+/**
+ * Cache of the member id last read with each nonce. The very same string for each message is faster
+ * to compare and to look up.
+ */
 const lastRead = memoize(REMEMBERED, (_nonce: string) => ({ node: '', member: '' }))
 
 /** nonce (8 bytes) · node */
@@ -44,9 +48,14 @@ const VOTERS = list(MEMBER_ID, REPLICAS)
 
 export const MEMBERS = flagged({
   voters: VOTERS,
-  /** During joint consensus: the voters before the change. Each decision then needs a majority of both sets. */
+  /**
+   * During joint consensus: the voters before the change. Each decision then needs a majority of
+   * both sets.
+   */
   outgoing: optional(VOTERS),
-  /** The group was just created or recovered. It serves no requests until it has grown to its size. */
+  /**
+   * The group was just created or recovered. It serves no requests until it has grown to its size.
+   */
   isForming: FLAG
 })
 

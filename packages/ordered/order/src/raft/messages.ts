@@ -1,5 +1,5 @@
-// The messages between the members of one group. They are the RPCs of Ongaro's dissertation, "Consensus: Bridging Theory and Practice"
-// (2014), each split into a request and an answer.
+// The messages between the members of one group. They are the RPCs of Ongaro's dissertation,
+// "Consensus: Bridging Theory and Practice" (2014), each split into a request and an answer.
 import { LARGE_RECORD_BYTES } from '@halley/model'
 import {
   BOOLEAN,
@@ -21,13 +21,16 @@ export const POSITION = struct({ index: COUNTER, term: COUNTER })
 
 export type Position = TypeOf<typeof POSITION>
 
-/** The entry up to which a log has been applied to the state on disk, and the members at that point. */
+/**
+ * The entry up to which a log has been applied to the state on disk, and the members at that point.
+ */
 export const CHECKPOINT = struct({ ...POSITION.fields, members: MEMBERS })
 
 export type Checkpoint = TypeOf<typeof CHECKPOINT>
 
 /**
- * - `pre`: would you vote for me? It changes no term, so a member that cannot win disturbs nobody (section 9.6)
+ * - `pre`: would you vote for me? It changes no term, so a member that cannot win disturbs nobody
+ *   (section 9.6)
  * - `real`: ignored by members that hear from a leader (section 4.2.3)
  * - `transfer`: the leader has asked for this election (section 3.10)
  */
@@ -49,7 +52,10 @@ const ITEMS = 10_000
 
 export interface Append {
   readonly term: number
-  /** Echoed by the answer, which thereby confirms the leader for all reads that began before this round (section 6.4). */
+  /**
+   * Echoed by the answer, which thereby confirms the leader for all reads that began before this
+   * round (section 6.4).
+   */
   readonly round: number
   readonly previous: Position
   readonly entries: readonly Entry[]
@@ -59,7 +65,10 @@ export interface Append {
   readonly pace: Pace
 }
 
-/** Every write and every heartbeat is an append, so its codec and that of its answer are written by hand for speed. */
+/**
+ * Every write and every heartbeat is an append, so its codec and that of its answer are written by
+ * hand for speed.
+ */
 const APPEND: Codec<Append> = {
   write(to, { term, round, previous, entries, commit, shared, pace }) {
     to.varint(term)
@@ -110,7 +119,10 @@ export const RAFT_MESSAGE = union('type', {
   appended: APPENDED,
   /** The follower lacks the entry at `previous`. The logs may agree up to `hint`. */
   mismatch: struct({ term: COUNTER, round: COUNTER, previous: COUNTER, hint: COUNTER }),
-  /** A piece of the leader's state: all keys after `after`, up to the last of `pairs`, or to the end if `isLast`. */
+  /**
+   * A piece of the leader's state: all keys after `after`, up to the last of `pairs`, or to the end
+   * if `isLast`.
+   */
   snapshot: struct({
     term: COUNTER,
     round: COUNTER,
@@ -119,7 +131,10 @@ export const RAFT_MESSAGE = union('type', {
     pairs: list(pair(STATE_KEY, SNAPSHOT_VALUE), ITEMS),
     isLast: BOOLEAN
   }),
-  /** The follower has the snapshot of this index up to the key `upTo`. The last piece is answered by `appended`. */
+  /**
+   * The follower has the snapshot of this index up to the key `upTo`. The last piece is answered by
+   * `appended`.
+   */
   installed: struct({ term: COUNTER, round: COUNTER, index: COUNTER, upTo: STATE_BOUND }),
   /** The leader hands over: start an election now. */
   campaign: struct({ term: COUNTER }),
@@ -129,13 +144,17 @@ export const RAFT_MESSAGE = union('type', {
 
 export type RaftMessage = TypeOf<typeof RAFT_MESSAGE>
 
-/** A follower's report that its disk is full. It reuses the message `installed`, with the index 0 that no snapshot has. */
+/**
+ * A follower's report that its disk is full. It reuses the message `installed`, with the index 0
+ * that no snapshot has.
+ */
 export const FULL = { type: 'installed', index: 0, upTo: '' } as const
 
 export type MessageOf<Type extends RaftMessage['type']> = RaftMessage & { readonly type: Type }
 
 /**
- * The highest term or index that a member accepts from another. It leaves room to count on from there, because a single number above HIGHEST would
- * make a whole packet unreadable, with the messages of other groups.
+ * The highest term or index that a member accepts from another. It leaves room to count on from
+ * there, because a single number above HIGHEST would make a whole packet unreadable, with the
+ * messages of other groups.
  */
 export const HIGHEST_ADOPTED = HIGHEST - 2 ** 40

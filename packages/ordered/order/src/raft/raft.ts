@@ -1,19 +1,23 @@
-// One member of a Raft group: its term, its votes, and its role as a follower or candidate. leader.ts has its role as the leader.
-// Section numbers are those of Ongaro's dissertation. A quiescent group is an idle one, whose heartbeats are far apart.
+// One member of a Raft group: its term, its votes, and its role as a follower or candidate.
+// leader.ts has its role as the leader. Section numbers are those of Ongaro's dissertation. A
+// quiescent group is an idle one, whose heartbeats are far apart.
 //
 //   follower ──timeout──► pre-candidate ──majority──► candidate ──majority──► leader
 //      ▲                                                  ▲ │                    │
 //      │        └── `campaign` from the leader ───────────┘ │                    │
 //      └────────────────── a later term, or a leader ◄──────┴─ or no majority ◄──┘
 //
-// Every vote and answer from here leaves only when the term, the vote and the entries before it are durable. The journal is the queue of
-// writes to the disk, and a ticket is a position in it. Committed entries are applied to the state lazily, in checkpoints (log.ts).
+// Every vote and answer from here leaves only when the term, the vote and the entries before it are
+// durable. The journal is the queue of writes to the disk, and a ticket is a position in it.
+// Committed entries are applied to the state lazily, in checkpoints (log.ts).
 //
-// A ballot is the kind of an election: `pre` changes no term, `real` follows a won `pre`, and `transfer` is one that the leader has asked for.
+// A ballot is the kind of an election: `pre` changes no term, `real` follows a won `pre`, and
+// `transfer` is one that the leader has asked for.
 //
-// Assertions guard what no input may cause: a second vote in a term, a term or commit index that falls, a commit index beyond the log, and
-// the loss of a committed entry. A step that fails one is reported and not taken. A message that no correct member sends is dropped and
-// counted before it gets that far, so a failed assertion always means a bug in this node.
+// Assertions guard what no input may cause: a second vote in a term, a term or commit index that
+// falls, a commit index beyond the log, and the loss of a committed entry. A step that fails one is
+// reported and not taken. A message that no correct member sends is dropped and counted before it
+// gets that far, so a failed assertion always means a bug in this node.
 import type { Millis, Prng } from '@halley/model'
 import type { Change, Pair, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
@@ -33,7 +37,9 @@ import {
 export interface RaftInit extends MemberParts {
   readonly keys: GroupKeys
   readonly prng: Prng
-  /** @param mayWait the message may wait for other traffic to that node, up to the next heartbeat */
+  /**
+   * @param mayWait the message may wait for other traffic to that node, up to the next heartbeat
+   */
   readonly send: (to: MemberId, message: RaftMessage, mayWait?: boolean) => void
   /** The group has another leader, or none. */
   readonly leaderChanged: () => void
@@ -48,7 +54,10 @@ export interface RaftInit extends MemberParts {
 const UNAPPLIED_ENTRIES = 1_000
 const UNAPPLIED_BYTES = 4 * 1024 * 1024
 
-/** Uncommitted entries are kept in memory. An honest leader stops far below these limits (objects/term.ts). */
+/**
+ * Uncommitted entries are kept in memory. An honest leader stops far below these limits
+ * (objects/term.ts).
+ */
 const UNCOMMITTED_ENTRIES = 50_000
 const UNCOMMITTED_BYTES = 256 * 1024 * 1024
 
@@ -71,7 +80,10 @@ export class Raft {
   #electionAt: Millis = 0
   /** All members have the log up to here, according to the leader. */
   #shared = 0
-  /** The snapshot that is being received. `isPartial`: a full disk has skipped some values, so another pass has to follow. */
+  /**
+   * The snapshot that is being received. `isPartial`: a full disk has skipped some values, so
+   * another pass has to follow.
+   */
   #incoming:
     | { readonly term: number; readonly index: number; upTo: string; isPartial?: boolean }
     | undefined
@@ -123,7 +135,8 @@ export class Raft {
     if (this.#leader !== undefined || this.#init.now() < this.#electionAt) return
     this.#postponeElection()
     this.#setLeader(undefined)
-    // A removed member may still be needed as leader until its removal is committed (section 4.2.2).
+    // A removed member may still be needed as leader until its removal is committed (section
+    // 4.2.2).
     const { log, id } = this
     if (isVoter(log.configuration.members, id) || isVoter(log.membersAt(this.#commit), id))
       this.#campaign('pre')
@@ -135,14 +148,20 @@ export class Raft {
     this.#apply()
   }
 
-  /** Somebody needs the group. A follower tells the others, so that the leader shows itself or is replaced soon. */
+  /**
+   * Somebody needs the group. A follower tells the others, so that the leader shows itself or is
+   * replaced soon.
+   */
   unquiesce(): void {
     if (this.#leader === undefined && this.isQuiescent)
       this.#sendToVoters({ type: 'unquiesce', term: this.#term })
     this.#endQuiescence()
   }
 
-  /** The connection to the leader's node broke. The node has probably stopped, so an election starts without waiting for the whole timeout. */
+  /**
+   * The connection to the leader's node broke. The node has probably stopped, so an election starts
+   * without waiting for the whole timeout.
+   */
   leaderLost(): void {
     if (this.#leader !== undefined) return
     this.#heardAt = Number.NEGATIVE_INFINITY
@@ -151,7 +170,10 @@ export class Raft {
     this.#init.touched()
   }
 
-  /** A voter's node has connected. If it has missed this member's pre-vote, the next one need not wait for a whole timeout. */
+  /**
+   * A voter's node has connected. If it has missed this member's pre-vote, the next one need not
+   * wait for a whole timeout.
+   */
   voterMet(): void {
     if (this.#election?.ballot === 'pre') this.leaderLost()
   }
@@ -228,7 +250,10 @@ export class Raft {
     return false
   }
 
-  /** A leader that is woken answers at once, so a follower counts as having missed one heartbeat already. */
+  /**
+   * A leader that is woken answers at once, so a follower counts as having missed one heartbeat
+   * already.
+   */
   #endQuiescence(): void {
     const { now, times, touched } = this.#init
     if (this.#leader !== undefined) return this.#leader.unquiesce()
@@ -406,9 +431,11 @@ export class Raft {
   }
 
   /**
-   * Writes the next piece of a snapshot into the state. A piece has the keys after `after`, in order, and is taken only if it begins where the
-   * last one ended. The answer's `upTo` tells the leader where to continue; '' is the beginning. `log.replace` returns that key, or undefined at
-   * the end of the state. The log then restarts at the snapshot's index, unless the pass was partial.
+   * Writes the next piece of a snapshot into the state. A piece has the keys after `after`, in
+   * order, and is taken only if it begins where the last one ended. The answer's `upTo` tells the
+   * leader where to continue; '' is the beginning. `log.replace` returns that key, or undefined at
+   * the end of the state. The log then restarts at the snapshot's index, unless the pass was
+   * partial.
    */
   #install(
     from: MemberId,
@@ -466,7 +493,8 @@ export class Raft {
       this.#apply()
   }
 
-  // Nothing is applied while a snapshot arrives: old entries would overwrite its newer values, and nothing would replay what lies between.
+  // Nothing is applied while a snapshot arrives: old entries would overwrite its newer values, and
+  // nothing would replay what lies between.
   #apply(): void {
     if (this.#incoming !== undefined) return
     // A follower with a full disk keeps no entries for other members.

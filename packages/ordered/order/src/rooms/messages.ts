@@ -1,5 +1,6 @@
-// The parts of the questions that a gateway (any node at which clients have joined rooms) asks the leader of a group, and of their answers
-// (../questions.ts). One stream carries all rooms of the group to the gateway, in pages. docs/internals/ordered.md has an overview.
+// The parts of the questions that a gateway (any node at which clients have joined rooms) asks the
+// leader of a group, and of their answers (../questions.ts). One stream carries all rooms of the
+// group to the gateway, in pages. docs/internals/ordered.md has an overview.
 import {
   CONNECTION_ID_CHARACTERS,
   isConnectionId,
@@ -31,7 +32,10 @@ export const LISTEN_MS = 1_000
 /** A gateway that is silent for this long loses its connections. */
 export const LEASE_MS = 15_000
 
-/** An announcement is a gateway's report of its clients' presence values and leaves. It has at most this many of each. */
+/**
+ * An announcement is a gateway's report of its clients' presence values and leaves. It has at most
+ * this many of each.
+ */
 export const ANNOUNCED = 1_000
 
 /** The most entries, and the most changes of peers, on a page. */
@@ -62,7 +66,9 @@ export const CONNECTION_TERMS = struct({
   event: oneOf<ConnectionTerms['event']>(['join', 'call', 'emit'])
 })
 
-/** The leader begins a new stream when it cannot continue the old one. Pages are numbered from 1. */
+/**
+ * The leader begins a new stream when it cannot continue the old one. Pages are numbered from 1.
+ */
 export const CURSOR = struct({ stream: STREAM, page: whole() })
 
 export type Cursor = TypeOf<typeof CURSOR>
@@ -71,7 +77,10 @@ export type Cursor = TypeOf<typeof CURSOR>
 const GATEWAY_REASON = oneOf<LeaveReason | 'refused'>(['left', 'lost', 'expired', 'refused'])
 
 export const ANNOUNCEMENT = struct({
-  /** The presence values count only in this stream, and only if `number` is higher than the last. The leaves always count. */
+  /**
+   * The presence values count only in this stream, and only if `number` is higher than the last.
+   * The leaves always count.
+   */
   stream: STREAM,
   number: whole(),
   values: list(struct({ ...CONNECTION, presence: SMALL_VALUE }), ANNOUNCED),

@@ -1,5 +1,6 @@
-// The rooms of a Raft group, for one term of its leader (docs/internals/ordered.md). It knows the committed connections, passes presence and
-// broadcasts on to their gateways, and runs `onLeave` for each connection that has ended.
+// The rooms of a Raft group, for one term of its leader (docs/internals/ordered.md). It knows the
+// committed connections, passes presence and broadcasts on to their gateways, and runs `onLeave`
+// for each connection that has ended.
 //
 //   a committed event ──► joins, broadcasts, leaves ──┐
 //   announce ──► presence ────────────────────────────┴──► the stream of each gateway in the room ──► listen
@@ -7,14 +8,18 @@
 //   a lease ends ─────┴──► the event of onLeave, which also removes the connection
 //                            └──► or the class marks it as away ──► its grace period ends ──► the event of onLeave
 //
-// Only the connections are stored. A new leader reads them, and each gateway announces its clients' presence again.
-// `listen` and `announce` are the gateways' queries (messages.ts). A gateway that stops listening loses its lease, and so its connections.
+// Only the connections are stored. A new leader reads them, and each gateway announces its clients'
+// presence again. `listen` and `announce` are the gateways' queries (messages.ts). A gateway that
+// stops listening loses its lease, and so its connections.
 //
-// A connection is an attachment of its instance: in CONNECTIONS_TABLE, or in LEAVING_TABLE if the class has ended it and `onLeave` is yet to run. It has
-// NO_GATEWAY if its client is away, or if it was imported or is unreadable. The successive connections of one client share a session: a prefix of their ids.
+// A connection is an attachment of its instance: in CONNECTIONS_TABLE, or in LEAVING_TABLE if the
+// class has ended it and `onLeave` is yet to run. It has NO_GATEWAY if its client is away, or if it
+// was imported or is unreadable. The successive connections of one client share a session: a prefix
+// of their ids.
 //
-// Before a join, the leader ends the earlier connection of that session. A remote client's session is the hash of a secret, so no other client can end
-// its connection. Leases are counted in heartbeats, so a paused leader ends none.
+// Before a join, the leader ends the earlier connection of that session. A remote client's session
+// is the hash of a secret, so no other client can end its connection. Leases are counted in
+// heartbeats, so a paused leader ends none.
 
 import {
   decodeConnection,
@@ -99,7 +104,9 @@ interface Connection {
   reason?: LeaveReason
   /** Its access was taken away, so it gets no grace period. */
   isRefused?: boolean
-  /** How long its client has been away. It is counted in heartbeats, and each leader begins again. */
+  /**
+   * How long its client has been away. It is counted in heartbeats, and each leader begins again.
+   */
   awayMs: Millis
 }
 
@@ -112,7 +119,10 @@ interface Gateway {
   silentMs: Millis
 }
 
-/** The peers of a gateway that is silent for this long are no longer shown. They stay connected until the lease ends. */
+/**
+ * The peers of a gateway that is silent for this long are no longer shown. They stay connected
+ * until the lease ends.
+ */
 const HIDDEN_MS = 4_000
 
 /** Runs of onLeave in flight. */
@@ -125,9 +135,15 @@ export class Rooms {
   readonly #init: RoomsInit
   readonly #rooms = new Map<Key, Room>()
   readonly #gateways = new Map<NodeId, Gateway>()
-  /** Rooms that may have lost their last connection, but still have their mark in the group's state (`roomKey`). */
+  /**
+   * Rooms that may have lost their last connection, but still have their mark in the group's state
+   * (`roomKey`).
+   */
   readonly #emptied = new Set<Key>()
-  /** Connections whose onLeave is to run now, and those for which it is tried again at the next heartbeat. */
+  /**
+   * Connections whose onLeave is to run now, and those for which it is tried again at the next
+   * heartbeat.
+   */
   readonly #leaving = new Set<Connection>()
   readonly #postponed: Connection[] = []
   /** What the next flush has to do for the rooms whose instances were deleted or replaced. */
@@ -135,7 +151,10 @@ export class Rooms {
   #running = 0
   /** Whether a stream may have something to say. */
   #isChanged = false
-  /** The state that was read at the election is not known to be committed before an entry of this term is. */
+  /**
+   * The state that was read at the election is not known to be committed before an entry of this
+   * term is.
+   */
   #isCommitted = false
   #streams = 0
 
@@ -163,7 +182,10 @@ export class Rooms {
     reply({ kind: 'announced' })
   }
 
-  /** A join is about to run. The earlier connection of its session leaves first, or it would keep the client's place until its lease ends. */
+  /**
+   * A join is about to run. The earlier connection of its session leaves first, or it would keep
+   * the client's place until its lease ends.
+   */
   joining(key: Key, id: string): void {
     const earlier = this.#rooms.get(key)?.bySession.get(sessionOf(id))
     // The join itself ends a grace period.
@@ -193,8 +215,9 @@ export class Rooms {
   }
 
   /**
-   * An entry has deleted or replaced the object. Its connections go with its other attachments, and an import may bring others. `before` and `after`
-   * are its `born`, or undefined for no object. The change waits for the commit and the next flush, and spares a room of yet another life.
+   * An entry has deleted or replaced the object. Its connections go with its other attachments, and
+   * an import may bring others. `before` and `after` are its `born`, or undefined for no object.
+   * The change waits for the commit and the next flush, and spares a room of yet another life.
    */
   replaced(key: Key, before: string | undefined, after: string | undefined): void {
     if (this.#init.store.view.read(roomKey(key)) === undefined) return
@@ -210,7 +233,10 @@ export class Rooms {
     })
   }
 
-  /** Answers the polls for which the inputs so far have brought something, and begins the leaves that are due. Returns false if there was nothing to do. */
+  /**
+   * Answers the polls for which the inputs so far have brought something, and begins the leaves
+   * that are due. Returns false if there was nothing to do.
+   */
   flush(): boolean {
     if (!this.#isChanged || !this.#isCommitted) return false
     for (const end of this.#replaced.splice(0)) end()
@@ -273,7 +299,10 @@ export class Rooms {
     return { born: version?.born ?? '', connections }
   }
 
-  /** Adds or updates a connection from its attachment, whose `name` is a table's letter and the id. @param isLoaded it has not just joined */
+  /**
+   * Adds or updates a connection from its attachment, whose `name` is a table's letter and the id.
+   * @param isLoaded it has not just joined
+   */
   #store(key: Key, born: string, name: string, bytes: Uint8Array, isLoaded = false): void {
     const [id, stored] = [name.slice(1), connectionIn(bytes)]
     const known = this.#rooms.get(key)?.connections.get(id)
@@ -338,7 +367,10 @@ export class Rooms {
     this.#changed()
   }
 
-  /** Removes the marks of rooms without connections. A join that is not committed yet counts as a connection. */
+  /**
+   * Removes the marks of rooms without connections. A join that is not committed yet counts as a
+   * connection.
+   */
   #removeMarks(): void {
     const { store } = this.#init
     const isEmpty = (key: Key): boolean => !hasConnections(store.attachmentsOf(store.peek(key)))
@@ -383,7 +415,10 @@ export class Rooms {
     })
   }
 
-  /** Removes a connection without running `onLeave`, because that has had its one run and failed, or the object is no instance. */
+  /**
+   * Removes a connection without running `onLeave`, because that has had its one run and failed, or
+   * the object is no instance.
+   */
   #removeWithoutHook(connection: Connection): void {
     const { store, leader } = this.#init
     const { key, born } = connection.room

@@ -1,8 +1,10 @@
-// The stream from a group's leader to one gateway: what the gateway has yet to hear about the group's rooms. It fetches pages by long polls.
-// Events wait in a queue. Of each peer's presence only the latest value waits, so a slow gateway skips values and costs no memory.
+// The stream from a group's leader to one gateway: what the gateway has yet to hear about the
+// group's rooms. It fetches pages by long polls. Events wait in a queue. Of each peer's presence
+// only the latest value waits, so a slow gateway skips values and costs no memory.
 //
-// The last page is kept until a poll acknowledges it, so a lost message loses nothing. A new stream begins after a change of leader, after 4 seconds
-// without a poll, or when 8 MiB of events wait. The gateway then tells its clients that they have missed events.
+// The last page is kept until a poll acknowledges it, so a lost message loses nothing. A new stream
+// begins after a change of leader, after 4 seconds without a poll, or when 8 MiB of events wait.
+// The gateway then tells its clients that they have missed events.
 import type { Key, Millis } from '@halley/model'
 import {
   type Cursor,
@@ -15,7 +17,10 @@ import {
 
 const PAGE_BYTES = 256 * 1024
 
-/** A gateway that is further behind gets a new stream, and its clients are told that they have missed events. */
+/**
+ * A gateway that is further behind gets a new stream, and its clients are told that they have
+ * missed events.
+ */
 const QUEUE_BYTES = 8 * 1024 * 1024
 
 /** About what an item takes besides its values, on the wire and in memory. */
@@ -23,11 +28,17 @@ const ITEM_BYTES = 64
 
 export class Stream {
   readonly id: string
-  /** The number of the gateway's last report of its clients' presence values. rooms.ts ignores the values of an older report. */
+  /**
+   * The number of the gateway's last report of its clients' presence values. rooms.ts ignores the
+   * values of an older report.
+   */
   announced = 0
   readonly #entries: RoomEntry[] = []
   #bytes = 0
-  /** The waiting changes by room and connection. A change without a presence means that the peer is gone. `isFirst`: the stream will name all peers. */
+  /**
+   * The waiting changes by room and connection. A change without a presence means that the peer is
+   * gone. `isFirst`: the stream will name all peers.
+   */
   readonly #peers = new Map<Key, { isFirst: boolean; readonly changes: Map<string, PeerChange> }>()
   /** The last page is sent again until a poll names it. */
   #last: RoomPage | undefined
@@ -41,7 +52,10 @@ export class Stream {
     return this.#bytes > QUEUE_BYTES
   }
 
-  /** Whether the gateway can be given the page that follows its cursor. A cursor of another stream needs page 1, and only the last page is kept. */
+  /**
+   * Whether the gateway can be given the page that follows its cursor. A cursor of another stream
+   * needs page 1, and only the last page is kept.
+   */
   continues({ stream, page }: Cursor): boolean {
     return stream === this.id ? page <= (this.#last?.page ?? 0) : (this.#last?.page ?? 0) <= 1
   }
@@ -105,7 +119,10 @@ export class Stream {
     return { stream: this.id, page: (this.#last?.page ?? 0) + 1, entries, peers: this.#nextPeers() }
   }
 
-  /** A gateway keeps the peers of a room only once it has heard of a join there, so they must not overtake that. */
+  /**
+   * A gateway keeps the peers of a room only once it has heard of a join there, so they must not
+   * overtake that.
+   */
   #nextPeers(): RoomPage['peers'] {
     const peers: RoomPage['peers'][number][] = []
     let bytes = 0

@@ -1,5 +1,5 @@
-// The codecs from which the messages and records of groups are declared: the general ones (dht/model/src/wire/codecs.ts), and these for
-// values of the model.
+// The codecs from which the messages and records of groups are declared: the general ones
+// (dht/model/src/wire/codecs.ts), and these for values of the model.
 import { bareKey, KEY, type ObjectRecord, orderedKey, readRecord, writeRecord } from '@halley/model'
 import { type Codec, hex, mapped } from '@halley/model/codecs'
 

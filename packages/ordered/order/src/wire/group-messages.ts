@@ -1,4 +1,5 @@
-// Packs the messages about Raft groups (../group-messages.ts) into packets, which travel in the body of the message `ordered`.
+// Packs the messages about Raft groups (../group-messages.ts) into packets, which travel in the
+// body of the message `ordered`.
 //
 // ../order.ts defines member, group set and epoch.
 import {
@@ -22,10 +23,15 @@ export interface Packet {
   readonly messages: readonly GroupMessage[]
 }
 
-/** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
+/**
+ * A packet is closed at this size, so that it stays on the connection's lane for small messages.
+ */
 const PACKET_BYTES = 16 * 1024
 
-/** The flags of a packet. The previous release sets `UNCONVERTED` on entries and snapshots. It is ignored. */
+/**
+ * The flags of a packet. The previous release sets `UNCONVERTED` on entries and snapshots. It is
+ * ignored.
+ */
 const [HAS_GROUP_SET, UNCONVERTED] = [1, 2]
 
 const writer = new Writer()
@@ -61,7 +67,10 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
   }
 }
 
-/** Why another node could not read the message, if so. It would drop the whole packet, with the messages of other groups. */
+/**
+ * Why another node could not read the message, if so. It would drop the whole packet, with the
+ * messages of other groups.
+ */
 export function whyUnreadable(message: GroupMessage): string | undefined {
   if (isPlainCall(message)) return undefined
   writeGroupMessage(writer.begin(), message)
@@ -77,7 +86,10 @@ export function whyUnreadable(message: GroupMessage): string | undefined {
   }
 }
 
-/** Whether the message is a small call or its result, in which the node has made or checked every part. Most are, and need no trial decoding. */
+/**
+ * Whether the message is a small call or its result, in which the node has made or checked every
+ * part. Most are, and need no trial decoding.
+ */
 function isPlainCall(message: GroupMessage): boolean {
   if (message.type === 'ask' && message.query.kind === 'request') {
     const { request, caller } = message.query
@@ -107,7 +119,8 @@ function readGroupMessage(from: Reader): GroupMessage {
   const type = from.oneOf('type', TYPES)
   const group = GROUP.read(from, 'group')
   const epoch = COUNTER.read(from, 'epoch')
-  // The usual messages are built as one literal, with the fields in their senders' order, so that V8 gives them the same shape.
+  // The usual messages are built as one literal, with the fields in their senders' order, so that
+  // V8 gives them the same shape.
   if (type === 'raft') {
     const { from: sender, to, rpc } = GROUP_MESSAGES.raft.fields
     return {

@@ -1,5 +1,6 @@
-// A question to a leader (../questions.ts) as bytes: prefix · tag · fields. Most questions have no prefix. One that reads a consistent
-// snapshot has the snapshot's id in front, and the call of a room's connection has that connection.
+// A question to a leader (../questions.ts) as bytes: prefix · tag · fields. Most questions have no
+// prefix. One that reads a consistent snapshot has the snapshot's id in front, and the call of a
+// room's connection has that connection.
 import { type Reader, WireError } from '@halley/model'
 import {
   CUT,

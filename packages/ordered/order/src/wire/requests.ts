@@ -1,4 +1,5 @@
-// The wire format of a client's request to a leader, and of the response. Every call uses both, so they are written by hand for speed.
+// The wire format of a client's request to a leader, and of the response. Every call uses both, so
+// they are written by hand for speed.
 import {
   bareKey,
   type Caller,

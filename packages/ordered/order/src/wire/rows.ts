@@ -1,5 +1,6 @@
-// The wire formats of an object's rows and of a range of rows, for listings, exports and imports (../questions.ts).
-// A room's connections are stored beside its rows, and are exported with them. A connection's name is the letter of its table, followed by its id.
+// The wire formats of an object's rows and of a range of rows, for listings, exports and imports
+// (../questions.ts). A room's connections are stored beside its rows, and are exported with them. A
+// connection's name is the letter of its table, followed by its id.
 import { isConnectionId, isConnectionName, ROW_BYTES, type RowPosition } from '@halley/class-model'
 import { justBefore, KEY_BYTES, ROWS_TABLE, WireError } from '@halley/model'
 import { bytes, type Codec, checked, DEFAULT_FALSE, latin1, list, merged, struct } from './codec.ts'
@@ -16,7 +17,9 @@ const BOUND = checked(
 
 export const ROW_SPAN = struct({ after: BOUND, before: BOUND, reverse: DEFAULT_FALSE })
 
-/** In front of the key of a connection. No UTF-8 text has this byte, so it begins the key of no row. */
+/**
+ * In front of the key of a connection. No UTF-8 text has this byte, so it begins the key of no row.
+ */
 const CONNECTION_MARK = 0xff
 
 const ROW_POSITION: Codec<RowPosition> = {

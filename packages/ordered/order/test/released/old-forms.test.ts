@@ -1,6 +1,6 @@
-// A group whose logs have the old forms of 0.3.0 continues, and replicates them. Each line of old-disks.jsonl
-// has a node, a key and a value, as `halley downgrade` of 0.9.0 converted them. While `c` was down, the group
-// got a send whose answer waits, and a dead letter.
+// A group whose logs have the old forms of 0.3.0 continues, and replicates them. Each line of
+// old-disks.jsonl has a node, a key and a value, as `halley downgrade` of 0.9.0 converted them.
+// While `c` was down, the group got a send whose answer waits, and a dead letter.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

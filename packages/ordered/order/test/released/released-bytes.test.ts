@@ -1,6 +1,6 @@
-// The declarations of messages and records must keep the bytes of release 0.3.0, which has written folders.
-// Each line of released-bytes.jsonl has a value, and the bytes that the hand-written code of that release
-// made of it.
+// The declarations of messages and records must keep the bytes of release 0.3.0, which has written
+// folders. Each line of released-bytes.jsonl has a value, and the bytes that the hand-written code
+// of that release made of it.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

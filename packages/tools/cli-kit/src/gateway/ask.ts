@@ -1,6 +1,8 @@
-// The command line's HTTP client: sends one request to a node's gateway, and returns the answer or throws its error.
+// The command line's HTTP client: sends one request to a node's gateway, and returns the answer or
+// throws its error.
 //
-// This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
+// This does not use `fetch`, which normalizes paths: an object named `..` would become a step to
+// the parent path.
 
 import { randomUUID } from 'node:crypto'
 import {
@@ -21,13 +23,18 @@ import { type OwnerOptions, proofOf } from './owner.ts'
 export interface Target extends OwnerOptions {
   /** `http://127.0.0.1:7070`, or `https://example.org/halley` behind a proxy. */
   readonly node: string
-  /** If the command has several nodes, this chooses the node of each request, in place of `node`. */
+  /**
+   * If the command has several nodes, this chooses the node of each request, in place of `node`.
+   */
   readonly failover?: NodeChoice | undefined
   /** The token, or `@` and a file with it. */
   readonly token?: string
   /** A file with certificates to trust. */
   readonly ca?: string
-  /** The user of requests that run handlers: a JWT or `@` and a file with it, or else a name and claims to act as. */
+  /**
+   * The user of requests that run handlers: a JWT or `@` and a file with it, or else a name and
+   * claims to act as.
+   */
   readonly jwt?: string
   readonly user?: string
   readonly claims?: Value
@@ -38,7 +45,10 @@ export type Send<T> = (target: Target, apiRequest: ApiRequest) => Promise<T>
 /** Chooses which of several nodes gets a request. failover.ts implements it. */
 export interface NodeChoice {
   readonly nodes: readonly string[]
-  /** Calls `send` with a target that has only one node, and again with others as far as that is safe. */
+  /**
+   * Calls `send` with a target that has only one node, and again with others as far as that is
+   * safe.
+   */
   send<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T>
 }
 
@@ -56,15 +66,23 @@ export interface ApiRequest {
   readonly update?: boolean | undefined
   /** Sent as JSON. */
   readonly body?: unknown
-  /** Milliseconds to wait for the answer beyond ANSWER_MS, for a get that waits for a later reply. */
+  /**
+   * Milliseconds to wait for the answer beyond ANSWER_MS, for a get that waits for a later reply.
+   */
   readonly extraMs?: number | undefined
   /** Milliseconds of silence after which the request fails, in place of ANSWER_MS. */
   readonly silenceMs?: number | undefined
   /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
   readonly heartbeatMs?: number
-  /** For a request that is retried: its id, and the milliseconds since an attempt that may have run, or 0. */
+  /**
+   * For a request that is retried: its id, and the milliseconds since an attempt that may have run,
+   * or 0.
+   */
   readonly attempt?: { readonly id: string; readonly elapsedMs: number }
-  /** Keeps the connection alive, because more requests follow. Without `attempt`, the request has to be idempotent. */
+  /**
+   * Keeps the connection alive, because more requests follow. Without `attempt`, the request has to
+   * be idempotent.
+   */
   readonly isOneOfMany?: boolean
   /** The answer is a page of an export, which may be larger, and is read with `parseLazily`. */
   readonly isExport?: boolean
@@ -83,7 +101,10 @@ export interface Reply<Body = JsonObject> {
   readonly body: Body
 }
 
-/** The idle timeout of a connection: longer than a node takes for any request. A slow but active transfer never times out. */
+/**
+ * The idle timeout of a connection: longer than a node takes for any request. A slow but active
+ * transfer never times out.
+ */
 const ANSWER_MS = 30_000
 /** The largest answer that is parsed at once. */
 const ANSWER_BYTES = 64 * 1024 * 1024
@@ -95,7 +116,8 @@ const MISSED_HEARTBEATS = 3
 
 /**
  * Sends the request once, or to one node after another if the target has several.
- * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
+ * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE,
+ *   FILE_UNREADABLE, FILE_INVALID
  */
 export async function ask<Body = JsonObject>(
   target: Target,
@@ -129,7 +151,10 @@ export async function postJson<Body = JsonObject>(
   return (await ask<Body>(target, { method: 'POST', path, body })).body
 }
 
-/** The context that comes with NOT_FOUND, for a get of an absent object. @throws CliError as `ask`, for other errors */
+/**
+ * The context that comes with NOT_FOUND, for a get of an absent object.
+ * @throws CliError as `ask`, for other errors
+ */
 export async function contextOfAbsent(target: Target, path: string): Promise<string | undefined> {
   const apiRequest = { method: 'GET', path } as const
   if (target.failover)
@@ -139,7 +164,11 @@ export async function contextOfAbsent(target: Target, path: string): Promise<str
   return response.headers['halley-context']?.toString()
 }
 
-/** Streams a response of any length. @param type its media type @throws CliError as `ask`, also while the bytes are read */
+/**
+ * Streams a response of any length.
+ * @param type its media type
+ * @throws CliError as `ask`, also while the bytes are read
+ */
 export async function* download(
   target: Target,
   type: string,
@@ -162,7 +191,10 @@ export async function* download(
   }
 }
 
-/** Whether the request may be repeated although it has no id. The get of an object runs a handler, which may change it. */
+/**
+ * Whether the request may be repeated although it has no id. The get of an object runs a handler,
+ * which may change it.
+ */
 export function isIdempotent({ method, path, attempt, isOneOfMany }: ApiRequest): boolean {
   return (
     attempt === undefined &&
@@ -219,8 +251,9 @@ export interface Condition {
 }
 
 /**
- * The query parameters for `--if-absent` and `--if-match`. The command line does not use the header If-Match, because a node of an old
- * version would ignore it and write anyway. Such a node refuses the parameter.
+ * The query parameters for `--if-absent` and `--if-match`. The command line does not use the header
+ * If-Match, because a node of an old version would ignore it and write anyway. Such a node refuses
+ * the parameter.
  */
 export function conditionQuery({ ifAbsent, ifMatch }: Condition): Query {
   return ifAbsent ? { ifNoneMatch: '*' } : { ifMatch }
@@ -276,7 +309,10 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
   })
 }
 
-/** Cache of TLS contexts by their file, because making one parses the certificates of all authorities. */
+/**
+ * Cache of TLS contexts by their file, because making one parses the certificates of all
+ * authorities.
+ */
 const contexts = new Map<string, SecureContext>()
 
 async function trusting(file: string): Promise<SecureContext> {
@@ -296,11 +332,17 @@ const CHECKS_OWNER = /^\/v1\/(?:classes|releases|import)\b/
 /** The requests that run a handler of an always-writable object. */
 const ALWAYS_WRITABLE = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/
 
-/** The paths whose requests may run handlers, and so carry the user: objects, methods, queries and workflows. */
+/**
+ * The paths whose requests may run handlers, and so carry the user: objects, methods, queries and
+ * workflows.
+ */
 const RUNS_HANDLERS =
   /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/
 
-/** The token itself, or the one in `@FILE`. The file is read for each request, so that a watch resumes with a renewed token. */
+/**
+ * The token itself, or the one in `@FILE`. The file is read for each request, so that a watch
+ * resumes with a renewed token.
+ */
 async function tokenIn(argument: string): Promise<string> {
   const token = argument.startsWith('@') ? await readToken(argument.slice(1)) : argument
   if (/^[ -~]*$/.test(token)) return token
@@ -327,7 +369,8 @@ function headersOf(apiRequest: ApiRequest, token?: string, body?: Buffer): Outgo
     ...(ownerProof !== undefined && { 'Halley-Owner': ownerProof }),
     ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
     ...(heartbeatMs !== undefined && { 'Halley-Heartbeat': heartbeatMs }),
-    // The commands know the source of an import, so they raise the cluster's revisions themselves, and only if they have to.
+    // The commands know the source of an import, so they raise the cluster's revisions themselves,
+    // and only if they have to.
     ...(path.startsWith('/v1/import') && { 'Halley-Keep-Revisions': 'true' }),
     ...(update && { 'Halley-Update': 'true' }),
     ...(body !== undefined && {
@@ -388,7 +431,10 @@ function positionOf(message: string, { line, column }: Record<string, unknown>):
   return `, at line ${line}, column ${column}`
 }
 
-/** The error's details for a request that was sent and got no answer: `outcome: 'unknown'`, unless it was a read or idempotent, and had no id. */
+/**
+ * The error's details for a request that was sent and got no answer: `outcome: 'unknown'`, unless
+ * it was a read or idempotent, and had no id.
+ */
 function outcomeOf({ method, isOneOfMany, attempt }: ApiRequest): { outcome?: 'unknown' } {
   return attempt === undefined && (method === 'GET' || isOneOfMany) ? {} : { outcome: 'unknown' }
 }

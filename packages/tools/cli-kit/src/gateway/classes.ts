@@ -1,5 +1,6 @@
-// Helpers that the commands for classes (deploy, call, class) share: class names, URL paths, method arguments, and formatting. A class is
-// code that is deployed once and run by many objects, its instances.
+// Helpers that the commands for classes (deploy, call, class) share: class names, URL paths, method
+// arguments, and formatting. A class is code that is deployed once and run by many objects, its
+// instances.
 import { basename } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '@halley/class-model'
@@ -18,7 +19,10 @@ import type { Retries } from './retries.ts'
 /** The answer to `GET /v1/classes`. */
 export type ClassList = { readonly classes: ClassView[] }
 
-/** The name of the class in a file: `seats` for `examples/seats/seats.ts`. Undefined if a class cannot have that name. */
+/**
+ * The name of the class in a file: `seats` for `examples/seats/seats.ts`. Undefined if a class
+ * cannot have that name.
+ */
 export function nameOfFile(file: string): string | undefined {
   const name = basename(file).replace(/(?:\.aso)?\.\w+$/i, '')
   return isClassName(name) ? name : undefined
@@ -38,7 +42,10 @@ export function methodArguments(command: Command, typed: readonly string[]): Val
   })
 }
 
-/** Whether a method has thrown the error. Its code is then the author's, even if Halley has the same one. */
+/**
+ * Whether a method has thrown the error. Its code is then the author's, even if Halley has the same
+ * one.
+ */
 export function isFromMethod(error: unknown): boolean {
   return (
     typeof (error as { details?: { method?: unknown } } | undefined)?.details?.method === 'string'
@@ -98,7 +105,10 @@ export function instancePages(
 const FOLLOW_MS = 10_000
 const FOLLOW_POLL_MS = 100
 
-/** Polls the sweep that a command has just begun, for up to 10 s. Adds `stalled` or `migrating` to the class's view if the sweep waits. */
+/**
+ * Polls the sweep that a command has just begun, for up to 10 s. Adds `stalled` or `migrating` to
+ * the class's view if the sweep waits.
+ */
 export async function withStall(target: Target, view: ClassView): Promise<ClassView> {
   let now: ClassView | undefined = view
   const isSweeping = () =>
@@ -135,8 +145,8 @@ export function warnOfStall(terminal: Terminal, { name, stalled, migrating }: Cl
 }
 
 /**
- * Reports that a listing misses instances. That is an error, except on an open network that lets this node see only its own copies. @throws CliError
- * INSTANCES_INCOMPLETE
+ * Reports that a listing misses instances. That is an error, except on an open network that lets
+ * this node see only its own copies. @throws CliError INSTANCES_INCOMPLETE
  */
 export function reportMissing(
   terminal: Terminal,
@@ -184,7 +194,9 @@ export function indexNames({ versions }: ClassView): string | undefined {
   return Object.keys(versions.at(-1)?.indexes ?? {}).join(', ') || undefined
 }
 
-/** A table of the indexes, and the instances that they cannot hold. Empty if there are no indexes. */
+/**
+ * A table of the indexes, and the instances that they cannot hold. Empty if there are no indexes.
+ */
 export function showIndexes(indexes: readonly IndexStatus[]): string[] {
   if (indexes.length === 0) return []
   const rows = indexes.map((index) => {

@@ -1,9 +1,13 @@
-// Lets a command use all nodes of its settings file. Its requests go to one node until that fails, and then to the next.
+// Lets a command use all nodes of its settings file. Its requests go to one node until that fails,
+// and then to the next.
 //
-// 1. A node is probed before it gets its first request, so no write is sent to a node that is paused already.
-// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A request with an id (`attempt`) that may
-//    have run is retried by its sender (objects.ts). Any other fails, and its error says that the outcome is unknown.
-// 3. While a request that can be repeated waits, its node is probed again, so a pause costs seconds instead of the request's timeout.
+// 1. A node is probed before it gets its first request, so no write is sent to a node that is
+//    paused already.
+// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A
+//    request with an id (`attempt`) that may have run is retried by its sender (objects.ts). Any
+//    other fails, and its error says that the outcome is unknown.
+// 3. While a request that can be repeated waits, its node is probed again, so a pause costs seconds
+//    instead of the request's timeout.
 import { setTimeout } from 'node:timers/promises'
 import { effectOf } from '@halley/model/retries'
 import { asResult, CliError } from '../errors.ts'
@@ -44,7 +48,8 @@ class Failover implements NodeChoice {
         node = await chosen
         return await this.#sendWhileAlive(at(target, node), apiRequest, send)
       } catch (error) {
-        // A transient error may concern only this node. One that is cut off from the others misses their replicas and leaders.
+        // A transient error may concern only this node. One that is cut off from the others misses
+        // their replicas and leaders.
         if (!isTransient(error)) throw error
         // If several requests fail together, only the first one moves on to the next node.
         if (this.#chosen === chosen) this.#moveOnFrom(node)
@@ -102,7 +107,8 @@ export function firstNode<T extends Target>(target: T): T {
 export type ChooseNode = (first: Target, others: readonly Target[]) => Promise<Target>
 
 /**
- * The first node that answers, for a command whose requests all have to reach the same one. Warns if that is not the first of the file.
+ * The first node that answers, for a command whose requests all have to reach the same one. Warns
+ * if that is not the first of the file.
  * @throws CliError NODE_UNREACHABLE
  */
 export async function oneNode<T extends Target & { readonly json?: boolean }>(
@@ -127,12 +133,17 @@ function at<T extends Target>(target: T, node: string): T {
 function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
   if (isIdempotent(apiRequest)) return true
   if (apiRequest.attempt !== undefined) return effectOf(error) === 'none'
-  // A node may have taken some steps of a request before it reports an error, so only a failed connect proves that nothing has run.
+  // A node may have taken some steps of a request before it reports an error, so only a failed
+  // connect proves that nothing has run.
   const { code, syscall } = (error.cause ?? {}) as NodeJS.ErrnoException
   return code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo'
 }
 
-/** The first node that passes the probe, or else the first that answers at all, since a proxy may hide /healthz. @throws CliError NODE_UNREACHABLE */
+/**
+ * The first node that passes the probe, or else the first that answers at all, since a proxy may
+ * hide /healthz.
+ * @throws CliError NODE_UNREACHABLE
+ */
 async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<string> {
   const found = new AbortController()
   const { signal } = found
@@ -157,8 +168,9 @@ async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<
 }
 
 /**
- * Asks /healthz, which needs no token, and resolves to the failure, if any. It avoids /readyz: a node that was lately asked for that assumes a load balancer,
- * and delays its shutdown by 10 s (`--drain`).
+ * Asks /healthz, which needs no token, and resolves to the failure, if any. It avoids /readyz: a
+ * node that was lately asked for that assumes a load balancer, and delays its shutdown by 10 s
+ * (`--drain`).
  */
 function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
   const apiRequest = { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal } as const

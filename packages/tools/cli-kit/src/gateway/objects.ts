@@ -1,5 +1,6 @@
-// Sends a command's request for one object, which may be always-writable or ordered. A request is retried, with an id that makes it
-// idempotent, if the object is ordered or the command has several nodes.
+// Sends a command's request for one object, which may be always-writable or ordered. A request is
+// retried, with an id that makes it idempotent, if the object is ordered or the command has several
+// nodes.
 
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
@@ -15,10 +16,16 @@ import { Retries } from './retries.ts'
 /** Long enough for a node to restart. The node itself has already waited for a leader. */
 const RETRY_PERIOD_MS = 10_000
 
-/** The timeout of the extra request that checks whether the user has mixed up ordered and always-writable keys. It only adds a hint to an error. */
+/**
+ * The timeout of the extra request that checks whether the user has mixed up ordered and
+ * always-writable keys. It only adds a hint to an error.
+ */
 const HINT_MS = 1_000
 
-/** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
+/**
+ * @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing
+ * @throws CliError as `ask`
+ */
 export async function askObject(
   options: ObjectOptions,
   key: string,
@@ -99,13 +106,15 @@ export async function askUntilAnswered(
       throw error
     }
   }
-  // If the group has no leader, the node has already waited for one. So a retry is worth the time only if an attempt may have run.
+  // If the group has no leader, the node has already waited for one. So a retry is worth the time
+  // only if an attempt may have run.
   const isWorthRetrying = (error: CliError): boolean =>
     causeOf(error) === 'leader' ? mayHaveRun : !isRemembered(error)
   try {
     return await retries.run(send, isWorthRetrying)
   } catch (error) {
-    // An error without a cause, such as a refusal, is the outcome of the request itself. Any other says nothing about the earlier attempts.
+    // An error without a cause, such as a refusal, is the outcome of the request itself. Any other
+    // says nothing about the earlier attempts.
     if (!mayHaveRun || !(error instanceof CliError) || causeOf(error) === undefined) throw error
     const message = isOutcomeUnknown(error)
       ? error.message
@@ -118,20 +127,27 @@ function isOutcomeUnknown(error: unknown): boolean {
   return error instanceof CliError && effectOf(error) === 'unknown'
 }
 
-/** Whether an object of the other kind, ordered or always-writable, has this key. Neither request runs a handler, and a listing creates no groups. */
+/**
+ * Whether an object of the other kind, ordered or always-writable, has this key. Neither request
+ * runs a handler, and a listing creates no groups.
+ */
 async function isInOtherSpace(options: ObjectOptions, key: string): Promise<boolean> {
   const path = options.ordered
     ? objectPath(key, '/inspect')
     : `/v1/ordered?limit=1&prefix=${encodeURIComponent(key)}`
   const reply = await ask(options, { method: 'GET', path, silenceMs: HINT_MS }).catch(asResult)
-  // The node may be old or slow, or the token may lack the right. The error is then shown without a hint.
+  // The node may be old or slow, or the token may lack the right. The error is then shown without a
+  // hint.
   if (reply instanceof CliError) return false
   if (options.ordered)
     return (reply.body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
   return (reply.body as unknown as KeysPage).keys[0]?.key === key
 }
 
-/** The pages of a listing. @param read gets the cursor that the previous page has named, or at first `start` */
+/**
+ * The pages of a listing.
+ * @param read gets the cursor that the previous page has named, or at first `start`
+ */
 export async function* pagesOf<Page extends { readonly next?: string | undefined }>(
   read: (next: string | undefined) => Promise<Page>,
   start?: string

@@ -1,5 +1,6 @@
-// The key of `--owner-key`, and the checks that go with it. On an open network, a private key owns a project's classes and releases
-// (docs/build/deploying.md). The key stays on this machine: requests carry only a proof of it.
+// The key of `--owner-key`, and the checks that go with it. On an open network, a private key owns
+// a project's classes and releases (docs/build/deploying.md). The key stays on this machine:
+// requests carry only a proof of it.
 
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -27,7 +28,10 @@ function projectAbove(place: string): string {
   return place
 }
 
-/** @param request for a single object @throws CliError FILE_UNREADABLE, FILE_INVALID, OPERATOR_KEY_INVALID */
+/**
+ * @param request for a single object
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID, OPERATOR_KEY_INVALID
+ */
 export async function proofOf(file: string, request?: OwnerRequest): Promise<string> {
   const [{ proveOwner }, privateKey] = await Promise.all([import('halley'), readText(file)])
   try {
@@ -50,7 +54,11 @@ export async function mayChange(
   )
 }
 
-/** Checks the owner in advance, for commands of several steps, which the node would refuse only halfway. @throws CliError NOT_OWNER */
+/**
+ * Checks the owner in advance, for commands of several steps, which the node would refuse only
+ * halfway.
+ * @throws CliError NOT_OWNER
+ */
 export async function checkOwner(
   options: OwnerOptions,
   what: string,

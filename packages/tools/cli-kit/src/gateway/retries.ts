@@ -1,5 +1,6 @@
-// Retries for long-running commands such as export and import, so that they survive a busy node, a restart, and a proxy that has lost its
-// node for a moment. Other commands retry only method calls, and requests for ordered objects (objects.ts).
+// Retries for long-running commands such as export and import, so that they survive a busy node, a
+// restart, and a proxy that has lost its node for a moment. Other commands retry only method calls,
+// and requests for ordered objects (objects.ts).
 
 import { setTimeout } from 'node:timers/promises'
 import { retry, steadyMs } from '@halley/clock'
@@ -21,7 +22,10 @@ export function isTransient(error: unknown): error is CliError {
   return error instanceof CliError && retryOf(error) === 'now'
 }
 
-/** Whether a node has answered that it has run no handler. A missing leader does not count: the node has waited for one already. */
+/**
+ * Whether a node has answered that it has run no handler. A missing leader does not count: the node
+ * has waited for one already.
+ */
 function isRefused(error: CliError): boolean {
   const cause = causeOf(error)
   return (cause === 'load' || cause === 'replicas') && effectOf(error) !== 'unknown'
@@ -50,7 +54,10 @@ export class Retries {
     this.#retryPeriodMs = retryPeriodMs
   }
 
-  /** Records that the node has answered a request that did not go through this class. So its address is right, and failures are worth a retry. */
+  /**
+   * Records that the node has answered a request that did not go through this class. So its address
+   * is right, and failures are worth a retry.
+   */
   answered(): void {
     this.#hasAnswered = true
   }
@@ -75,7 +82,10 @@ export class Retries {
     return this.run(() => contextOfAbsent(this.#target, path))
   }
 
-  /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
+  /**
+   * Sends a request that may run a handler, so it is retried only if it was refused.
+   * @throws CliError as `ask`
+   */
   askAtMostOnce<Body = Reply['body']>(apiRequest: ApiRequest): Promise<Reply<Body>> {
     return this.run(() => ask<Body>(this.#target, apiRequest), isRefused)
   }

@@ -1,5 +1,6 @@
-// Parsers for command-line arguments, which run before a command does anything. If one refuses an argument, commander (the library that
-// reads the command line) prints which it is, and the exit code is 2.
+// Parsers for command-line arguments, which run before a command does anything. If one refuses an
+// argument, commander (the library that reads the command line) prints which it is, and the exit
+// code is 2.
 import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { extname, resolve } from 'node:path'
@@ -34,12 +35,17 @@ export function keysArgument(text: string, before: readonly string[] = []): stri
   return [...before, keyArgument(text)]
 }
 
-/** A duration such as `8h`, in milliseconds (`28800000ms`), which nodes of every version understand. */
+/**
+ * A duration such as `8h`, in milliseconds (`28800000ms`), which nodes of every version understand.
+ */
 export function durationArgument(text: string): string {
   return `${checked(() => parseDuration(text))}ms`
 }
 
-/** A name or a token without spaces. Quotes and spaces around it, which often come from copying, are removed. */
+/**
+ * A name or a token without spaces. Quotes and spaces around it, which often come from copying, are
+ * removed.
+ */
 export function tokenArgument(text: string): string {
   const token = trimPasted(text)
   if (token !== '') return token
@@ -47,8 +53,8 @@ export function tokenArgument(text: string): string {
 }
 
 /**
- * Ends the command if the context (the token that names the versions a get saw) belongs to another key. This is not an argument parser,
- * because it needs both arguments.
+ * Ends the command if the context (the token that names the versions a get saw) belongs to another
+ * key. This is not an argument parser, because it needs both arguments.
  */
 export function checkContext(
   command: Command,
@@ -61,7 +67,10 @@ export function checkContext(
   parseOr(() => decodeContext(command.opts().ordered ? orderedKey(key) : key, context), refuse)
 }
 
-/** Ends the command if the key names another file of the same type as `file`: the shell has then expanded a pattern such as `*.ts` into two arguments. */
+/**
+ * Ends the command if the key names another file of the same type as `file`: the shell has then
+ * expanded a pattern such as `*.ts` into two arguments.
+ */
 export function refuseFileAsKey(command: Command, key: string, file: string | undefined): void {
   const kindOf = (path: string) =>
     extname(path)
@@ -96,13 +105,16 @@ export function integerArgument(text: string, min: number, max: number): number 
   throw new InvalidArgumentError(`A whole number from ${min} to ${max} is allowed.`)
 }
 
-/** The value of an option. It is wrapped, because commander treats a plain null as an absent option. */
+/**
+ * The value of an option. It is wrapped, because commander treats a plain null as an absent option.
+ */
 export interface OptionValue {
   readonly value: Value
 }
 
 export function jsonArgument(text: string): OptionValue {
-  // On Windows, the shell passes single quotes on. JSON never begins with one, so they can be removed.
+  // On Windows, the shell passes single quotes on. JSON never begins with one, so they can be
+  // removed.
   const json = text.trim().replace(/^['‘](.*)['’]$/s, '$1')
   const ending = (reason: string) =>
     reason.startsWith('it is not JSON') ? `. ${jsonAdvice(json)}` : '.'
@@ -118,7 +130,10 @@ function jsonAdvice(text: string): string {
   return `Write '${short}' for a string: the single quotes make the shell keep the double ones.`
 }
 
-/** The address of a node, such as `https://10.0.0.1:7070`, `localhost:7070` or `https://example.org/halley/`, as a URL without a trailing slash. */
+/**
+ * The address of a node, such as `https://10.0.0.1:7070`, `localhost:7070` or
+ * `https://example.org/halley/`, as a URL without a trailing slash.
+ */
 export function nodeArgument(text: string): string {
   const typed = trimPasted(text)
   const isHostPort = /^[^/@]+:\d+(?:\/|$)/.test(typed) && !/^https?:/i.test(typed)
@@ -157,7 +172,10 @@ export function hostPortArgument(text: string): HostPort {
 
 const REPEATABLE = new WeakSet<object>()
 
-/** Marks a parser that adds each use of its option to a list. A settings file may then give the option a list too. */
+/**
+ * Marks a parser that adds each use of its option to a list. A settings file may then give the
+ * option a list too.
+ */
 export function repeatable<Parser extends (text: string, before: never) => unknown[]>(
   parser: Parser
 ): Parser {
@@ -169,7 +187,10 @@ export function isRepeatable({ parseArg }: Option): boolean {
   return parseArg !== undefined && REPEATABLE.has(parseArg)
 }
 
-/** The values of a repeatable option. One use may list several, separated by commas, spaces or line ends. */
+/**
+ * The values of a repeatable option. One use may list several, separated by commas, spaces or line
+ * ends.
+ */
 export const collectValues = repeatable(
   (text: string, before: readonly string[] = []): string[] => [
     ...before,
@@ -194,7 +215,10 @@ export const proxiesArgument = eachArgument((proxy) => {
   throw new InvalidArgumentError('Write an address, or a range such as 10.0.0.0/8 or fd00::/8.')
 })
 
-/** The values of a repeatable option that names the origins of web pages, in the form in which browsers send them. */
+/**
+ * The values of a repeatable option that names the origins of web pages, in the form in which
+ * browsers send them.
+ */
 export const originsArgument = eachArgument((typed) => {
   if (typed === '*') return typed
   const url = URL.parse(typed)

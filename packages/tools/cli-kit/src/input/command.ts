@@ -1,8 +1,8 @@
-// The class of all commands. It extends the class of commander, the library that parses the command line, with the options that several
-// commands share.
+// The class of all commands. It extends the class of commander, the library that parses the command
+// line, with the options that several commands share.
 //
-// The site's page of options is generated from the descriptions of the options. Each ends with the allowed range and the default in brackets,
-// unless commander adds these itself.
+// The site's page of options is generated from the descriptions of the options. Each ends with the
+// allowed range and the default in brackets, unless commander adds these itself.
 import { isPlainObject, type OptionTable, QUORUM_OPTIONS } from '@halley/model'
 import { Command as BaseCommand, InvalidArgumentError, Option } from 'commander'
 import { getJson, type Target } from '../gateway/ask.ts'
@@ -73,7 +73,10 @@ export class Command extends BaseCommand {
     return this.option(flags, description, (typed) => integerArgument(typed, min, max))
   }
 
-  /** Adds a flag for each row of the table. @param unset text that replaces the defaults of all rows in the help */
+  /**
+   * Adds a flag for each row of the table.
+   * @param unset text that replaces the defaults of all rows in the help
+   */
   withFlags(table: OptionTable, unset?: string): this {
     for (const row of Object.values(table)) this.addOption(flagOf(row, table, unset))
     return this
@@ -105,7 +108,10 @@ export class Command extends BaseCommand {
     })
   }
 
-  /** Like `withNode`, for commands whose requests all have to reach one node: the first that answers, unless `choose` takes another. */
+  /**
+   * Like `withNode`, for commands whose requests all have to reach one node: the first that
+   * answers, unless `choose` takes another.
+   */
   withOneNode(terminal: Terminal, choose?: ChooseNode): this {
     return this.withNode().hook('preAction', async () => {
       const { node } = await oneNode(this.opts<NodeOptions>(), terminal, choose)
@@ -113,7 +119,10 @@ export class Command extends BaseCommand {
     })
   }
 
-  /** The action of a command that only reads a route. It prints the answer as `show` formats it, or with `--json` as it is. */
+  /**
+   * The action of a command that only reads a route. It prints the answer as `show` formats it, or
+   * with `--json` as it is.
+   */
   prints<Body>(
     terminal: Terminal,
     path: string,
@@ -125,7 +134,10 @@ export class Command extends BaseCommand {
     })
   }
 
-  /** Like `withNode`, for commands that ask several nodes. @param unset the value without the option */
+  /**
+   * Like `withNode`, for commands that ask several nodes.
+   * @param unset the value without the option
+   */
   withNodes(unset: Nodes = []): this {
     const node = new Option('--node <url>', 'HTTP address of a node to connect to; repeatable')
     const collect = (text: string, before: Nodes) => [
@@ -135,7 +147,10 @@ export class Command extends BaseCommand {
     return this.#withTarget(node.argParser(repeatable(collect)).default(unset, DEFAULT_NODE))
   }
 
-  /** Adds the given `--node`, and `--token`, `--ca`, `--config` and `--json`. An empty token, as from a variable that is not set, counts as absent. */
+  /**
+   * Adds the given `--node`, and `--token`, `--ca`, `--config` and `--json`. An empty token, as
+   * from a variable that is not set, counts as absent.
+   */
   #withTarget(node: Option): this {
     const token = new Option(
       '--token <token>',
@@ -178,7 +193,10 @@ export class Command extends BaseCommand {
     return this.withUser('; needs the scope operate').addOption(jwt)
   }
 
-  /** Adds `--owner-key` (../gateway/owner.ts). @param placeOf a file or folder of the project, if the command names one */
+  /**
+   * Adds `--owner-key` (../gateway/owner.ts).
+   * @param placeOf a file or folder of the project, if the command names one
+   */
   withOwnerKey(placeOf?: () => string | undefined): this {
     const text = `file with the owner’s private key, created by halley keygen (default: the project's ${OWNER_FILE})`
     const option = new Option('--owner-key <file>', text).env('HALLEY_OWNER_KEY')
@@ -196,7 +214,10 @@ export class Command extends BaseCommand {
     )
   }
 
-  /** Ends the command if one of these flags was given. @param names as commander stores them: `dryRun` */
+  /**
+   * Ends the command if one of these flags was given.
+   * @param names as commander stores them: `dryRun`
+   */
   refuseFlags(names: readonly string[], why: string): void {
     const isGiven = (name: string) =>
       names.includes(name) && this.getOptionValueSource(name) === 'cli'

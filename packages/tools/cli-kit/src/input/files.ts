@@ -24,7 +24,8 @@ export async function readSecret(file: string): Promise<string> {
 }
 
 /**
- * The first token of a file. The file may have comments, and may be a node's token file, in which a permission precedes each token.
+ * The first token of a file. The file may have comments, and may be a node's token file, in which a
+ * permission precedes each token.
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function readToken(file: string): Promise<string> {
@@ -50,8 +51,8 @@ export async function readCode(
 ): Promise<string> {
   const { readObject, SourceError } = await import('@halley/aso')
   const text = await readText(file)
-  // A pipe has no file extension to tell the language, and its imports are resolved from the working directory. JavaScript passes through
-  // unchanged, and the sandbox reports its errors.
+  // A pipe has no file extension to tell the language, and its imports are resolved from the
+  // working directory. JavaScript passes through unchanged, and the sandbox reports its errors.
   const mayBeTyped = extname(file) === '' && (await isStream(file))
   try {
     return await readObject(mayBeTyped ? 'input.ts' : file, { text, onImport })
@@ -63,7 +64,10 @@ export async function readCode(
   }
 }
 
-/** The contents of pipes, which can be read only once. A token is needed for each request, for example. */
+/**
+ * The contents of pipes, which can be read only once. A token is needed for each request, for
+ * example.
+ */
 const piped = new Map<string, Promise<Uint8Array>>()
 
 async function readBytes(file: string, maxBytes: number): Promise<Uint8Array> {

@@ -1,4 +1,5 @@
-// Turns the tables of options in `@halley/model` into flags, and parsed flags back into the options of the library.
+// Turns the tables of options in `@halley/model` into flags, and parsed flags back into the options
+// of the library.
 import {
   LIMIT_OPTIONS,
   type ObjectLimits,
@@ -21,7 +22,10 @@ type ValueOf<Row extends OptionRow> = {
   duration: number
 }[Row['type']]
 
-/** The options that the user has set, under the names of their rows. @param parsed what commander passes to an action */
+/**
+ * The options that the user has set, under the names of their rows.
+ * @param parsed what commander passes to an action
+ */
 export function readFlags<Table extends OptionTable>(
   table: Table,
   parsed: object
@@ -32,7 +36,9 @@ export function readFlags<Table extends OptionTable>(
   return Object.fromEntries(values.filter(([, value]) => value !== undefined))
 }
 
-/** Only the limits that the user has set, because the defaults depend on whether code is deployed. */
+/**
+ * Only the limits that the user has set, because the defaults depend on whether code is deployed.
+ */
 export function readLimits(parsed: object): Partial<ObjectLimits> {
   return readFlags(LIMIT_OPTIONS, parsed)
 }
@@ -44,7 +50,8 @@ export function millisArgument(text: string): number {
 
 /** @param unset text that replaces the row's default in the help */
 export function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option {
-  // The allowed values and the default go in brackets at the end, where the site's page of options looks for them.
+  // The allowed values and the default go in brackets at the end, where the site's page of options
+  // looks for them.
   const flag = (text: string, allowed?: string, shown = unset) => {
     const notes = [allowed, shown && `default: ${shown}`].filter(Boolean).join('; ')
     const help = notes === '' ? text : `${text} (${notes})`
@@ -71,7 +78,8 @@ export function flagOf(row: OptionRow, table: OptionTable, unset = row.default):
     }
     case 'number': {
       const [min, max] = row.range
-      // A range that begins at 0 describes a limit that can be switched off. On the command line, that 0 is written `off`.
+      // A range that begins at 0 describes a limit that can be switched off. On the command line,
+      // that 0 is written `off`.
       if (min > 0)
         return flag(row.text, `${min} to ${max}`).argParser((text) =>
           integerArgument(text, min, max)

@@ -1,12 +1,12 @@
-// Decodes a stream of bytes, and splits it into lines. Node's `readline` also ends a line at U+2028 and
-// U+2029, which JSON allows inside a string.
+// Decodes a stream of bytes, and splits it into lines. Node's `readline` also ends a line at U+2028
+// and U+2029, which JSON allows inside a string.
 
 /** The code with which a fatal `TextDecoder` refuses bytes. */
 const NOT_TEXT = 'ERR_ENCODING_INVALID_ENCODED_DATA'
 
 /**
- * The lines of a text in UTF-8, without their line ends. The last one is what follows the last line end,
- * so it is empty if the text ends with one.
+ * The lines of a text in UTF-8, without their line ends. The last one is what follows the last line
+ * end, so it is empty if the text ends with one.
  * @throws an error for which `isNotText` holds
  */
 export async function* linesOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
@@ -25,7 +25,10 @@ export async function* lineGroupsOf(source: AsyncIterable<Uint8Array>): AsyncGen
   yield [unfinished]
 }
 
-/** Passes the bytes on. @throws what `tooLong` returns, as soon as a line has more than `maxBytes` */
+/**
+ * Passes the bytes on.
+ * @throws what `tooLong` returns, as soon as a line has more than `maxBytes`
+ */
 export async function* withShortLines(
   source: AsyncIterable<Uint8Array>,
   maxBytes: number,

@@ -1,10 +1,12 @@
-// Opens the files that are given as arguments. Any of them may be a link, a pipe, a device, or `-` for standard input or output.
+// Opens the files that are given as arguments. Any of them may be a link, a pipe, a device, or `-`
+// for standard input or output.
 import { createReadStream } from 'node:fs'
 import { readlink, realpath, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { CliError } from '../errors.ts'
 
-// These are not opened by name: that fails for the sockets with which many programs start a command, and on Windows.
+// These are not opened by name: that fails for the sockets with which many programs start a
+// command, and on Windows.
 const STANDARD_INPUT = /^(?:-|\/dev\/stdin|\/(?:dev|proc\/self)\/fd\/0)$/
 const STANDARD_OUTPUT = /^(?:-|\/dev\/stdout|\/(?:dev|proc\/self)\/fd\/1)$/
 

@@ -1,14 +1,16 @@
-// Reads a value as people type it, at the prompt of `halley dev` and for `halley set`: JSON, a JavaScript literal, or plain text.
+// Reads a value as people type it, at the prompt of `halley dev` and for `halley set`: JSON, a
+// JavaScript literal, or plain text.
 //
 //   5   "5"   {"add": 2}   {add: 2}   ['a', 5n]   new Set([1])   hello there
 //
-// A literal is rewritten as JSON, and then checked like any JSON. It is never evaluated: that would round numbers, keep the last of two
-// equal names, and turn the date in {day: 2026-01-01} into 2024.
+// A literal is rewritten as JSON, and then checked like any JSON. It is never evaluated: that would
+// round numbers, keep the last of two equal names, and turn the date in {day: 2026-01-01}
+// into 2024.
 import { ModelError, parseJson, type Value } from '@halley/model'
 
 /**
- * @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like a literal but is invalid or would lose
- * information
+ * @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like
+ *   a literal but is invalid or would lose information
  */
 export function typedValue(text: string): Value | undefined {
   if (text === '') return undefined
@@ -18,14 +20,18 @@ export function typedValue(text: string): Value | undefined {
   try {
     return exactJson(trimmed, 'the value')
   } catch (error) {
-    // A bare number that would lose digits is kept as text. But JSON after a leading space is refused like any other JSON.
+    // A bare number that would lose digits is kept as text. But JSON after a leading space is
+    // refused like any other JSON.
     const isRefusedJson = /^[[{]/.test(trimmed) && !(error as Error).message.includes('is not JSON')
     if (!(error instanceof ModelError) || isRefusedJson) throw error
     return text
   }
 }
 
-/** Like `parseJson`, but also refuses a fraction with more digits than a number can hold. @throws ModelError VALUE_INVALID */
+/**
+ * Like `parseJson`, but also refuses a fraction with more digits than a number can hold.
+ * @throws ModelError VALUE_INVALID
+ */
 export function exactJson(text: string, what: string): Value {
   const value = parseJson(text, what)
   for (const [token] of text.matchAll(TOKEN)) {
@@ -36,7 +42,10 @@ export function exactJson(text: string, what: string): Value {
   return value
 }
 
-/** Whether these digits survive a round trip through a number, in its shortest form or at the same precision. */
+/**
+ * Whether these digits survive a round trip through a number, in its shortest form or at the same
+ * precision.
+ */
 function isExact(written: string): boolean {
   const digitsOf = (number: string) => number.replace(/e.*|\./gi, '').replace(/^0+|0+$/g, '')
   const [digits, number] = [digitsOf(written), Number(written)]
@@ -46,11 +55,17 @@ function isExact(written: string): boolean {
   )
 }
 
-/** A string, a number without its sign, a name before a colon, a comma before a closing bracket, or either end of `new Set(…)`. */
+/**
+ * A string, a number without its sign, a name before a colon, a comma before a closing bracket, or
+ * either end of `new Set(…)`.
+ */
 const TOKEN =
   /(["'`])(?:(?!\1)[^\\]|\\.)*\1|\bnew (?:Date|Map|Set)\((?:\s*\))?|\)|-?\d+n\b|\.?\d(?:[eE][-+]|[\w.])*|(?<![\p{ID_Continue}$])[\p{ID_Start}$_][\p{ID_Continue}$]*(?=\s*:)|(?<![[{,]\s*),(?=\s*[\]}])/gsu
 
-/** `{a: new Set([5n])}` becomes `{"a": {"$object":["Set",[{"$bigint":"5"}]]}}`. Anything that is no literal stays, and is then refused as JSON. */
+/**
+ * `{a: new Set([5n])}` becomes `{"a": {"$object":["Set",[{"$bigint":"5"}]]}}`. Anything that is no
+ * literal stays, and is then refused as JSON.
+ */
 function asJson(text: string): string {
   return text.replace(TOKEN, (token: string, quote: string | undefined, at: number) => {
     if (quote !== undefined) return stringAsJson(token)
@@ -66,7 +81,10 @@ function asJson(text: string): string {
   })
 }
 
-/** Rewrites what JSON lacks in a string: other quotes, `\x41`, `\u{41}`, raw tabs and line ends. A template with `${` stays, to be refused. */
+/**
+ * Rewrites what JSON lacks in a string: other quotes, `\x41`, `\u{41}`, raw tabs and line ends. A
+ * template with `${` stays, to be refused.
+ */
 function stringAsJson(literal: string): string {
   if (literal.startsWith('`') && literal.includes('${')) return literal
   const inner = literal

@@ -1,5 +1,6 @@
-// The flag --webhooks of `halley start` and `halley dev`. Its JSON file names the destinations to which objects may send HTTP requests. This
-// module only reads the file; the library validates the destinations.
+// The flag --webhooks of `halley start` and `halley dev`. Its JSON file names the destinations to
+// which objects may send HTTP requests. This module only reads the file; the library validates the
+// destinations.
 import { dirname, resolve } from 'node:path'
 import { Option } from 'commander'
 import type { CreateNodeOptions } from 'halley'

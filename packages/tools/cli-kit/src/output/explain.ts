@@ -1,7 +1,9 @@
-// Turns the error of a command into the line that is printed: what failed, what to do instead if that is known, and the error code.
+// Turns the error of a command into the line that is printed: what failed, what to do instead if
+// that is known, and the error code.
 //
-// The advice is for mistakes that people make with their first objects. Developers who know JavaScript from browsers or Node expect things
-// that handlers lack. The advice names what handlers have instead.
+// The advice is for mistakes that people make with their first objects. Developers who know
+// JavaScript from browsers or Node expect things that handlers lack. The advice names what handlers
+// have instead.
 import { isFromMethod } from '../gateway/classes.ts'
 import { printableLine } from './print.ts'
 
@@ -31,7 +33,10 @@ function sentence(error: unknown): string {
   return `halley: ${message}${placeOfThrow(error)}${advice === undefined ? '' : `; ${advice}`} (${code})`
 }
 
-/** Where a method threw its error, as `, at FILE:LINE:COLUMN`. The message is the author's own, and so lacks the position. */
+/**
+ * Where a method threw its error, as `, at FILE:LINE:COLUMN`. The message is the author's own, and
+ * so lacks the position.
+ */
 function placeOfThrow(error: unknown): string {
   if (!isFromMethod(error)) return ''
   const { file, line, column } = (error as { details: Record<string, unknown> }).details

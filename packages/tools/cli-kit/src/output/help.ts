@@ -1,4 +1,5 @@
-// Fits `--help` to the terminal. Commander wraps only its own lists, and gives that up if one of their terms is long.
+// Fits `--help` to the terminal. Commander wraps only its own lists, and gives that up if one of
+// their terms is long.
 import { type Command, Help } from 'commander'
 
 export class FittedHelp extends Help {
@@ -9,7 +10,10 @@ export class FittedHelp extends Help {
     return this.#termWidth(super.padWidth(command, helper))
   }
 
-  /** A list of commands shows the first sentence of each description. The command's own help has the rest. */
+  /**
+   * A list of commands shows the first sentence of each description. The command's own help has the
+   * rest.
+   */
   override subcommandDescription(command: Command): string {
     return super.subcommandDescription(command).replace(/(?<=\.) .*/s, '')
   }
@@ -27,7 +31,10 @@ export class FittedHelp extends Help {
     return rows.map(([term = '', text = '']) => this.formatItem(term, width, text, this)).join('\n')
   }
 
-  /** A long command continues after a backslash, so that it can still be pasted. Quoted text stays whole, and a flag with its value. */
+  /**
+   * A long command continues after a backslash, so that it can still be pasted. Quoted text stays
+   * whole, and a flag with its value.
+   */
   example(command: string): string {
     const lines: string[] = []
     let line = '  $'

@@ -1,7 +1,10 @@
 // Formats numbers, lists and untrusted text for the terminal.
 import type { Usage } from '@halley/model'
 
-/** Rows of a label and a text, in two columns. Each stays in one line. Rows without text are omitted. */
+/**
+ * Rows of a label and a text, in two columns. Each stays in one line. Rows without text are
+ * omitted.
+ */
 export function aligned(
   rows: readonly (readonly [label: string, text: string | undefined])[]
 ): string {
@@ -25,7 +28,9 @@ export function columns(given: readonly (readonly string[])[]): string {
     .join('\n')
 }
 
-/** Joins the parts that are present, so that a list can have optional ones: `count > 0 && 'some'`. */
+/**
+ * Joins the parts that are present, so that a list can have optional ones: `count > 0 && 'some'`.
+ */
 export function joinPresent(
   parts: readonly (string | false | undefined)[],
   separator = '\n'
@@ -33,7 +38,10 @@ export function joinPresent(
   return parts.filter((part) => typeof part === 'string').join(separator)
 }
 
-/** Items, separated by commas, in lines of at most `characters`. A longer item has a line of its own. */
+/**
+ * Items, separated by commas, in lines of at most `characters`. A longer item has a line of its
+ * own.
+ */
 export function wrapped(items: readonly string[], characters: number): string[] {
   const lines: string[] = []
   items.forEach((item, at) => {
@@ -61,7 +69,9 @@ export function showUsage({ instructions, steps, memory }: Usage): string | unde
   return `${grouped(instructions)} instructions, ${grouped(steps)} steps, ${grouped(memory)} bytes of memory`
 }
 
-/** The row that names a state: by its revision if the object is ordered, or else by its versions. */
+/**
+ * The row that names a state: by its revision if the object is ordered, or else by its versions.
+ */
 export function versionRow(
   revision: unknown,
   versions: readonly unknown[]
@@ -71,7 +81,10 @@ export function versionRow(
     : ['revision', String(revision)]
 }
 
-/** `1,000,000`. JavaScript's own `toLocaleString` would take 7 MB of memory, also in a node that never prints. */
+/**
+ * `1,000,000`. JavaScript's own `toLocaleString` would take 7 MB of memory, also in a node that
+ * never prints.
+ */
 export function grouped(number: number): string {
   return String(number).replace(/^\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ','))
 }
@@ -92,7 +105,9 @@ export function showKey(key: string): string {
   return printableLine(key) === key ? key : escapedWord(key)
 }
 
-/** `$'a\342\200\213'`, as `ls` prints it. Unlike `\u200b`, bytes need no locale and no recent shell. */
+/**
+ * `$'a\342\200\213'`, as `ls` prints it. Unlike `\u200b`, bytes need no locale and no recent shell.
+ */
 function escapedWord(text: string): string {
   const octal = (byte: number): string => `\\${byte.toString(8).padStart(3, '0')}`
   const escaped = text
@@ -103,9 +118,15 @@ function escapedWord(text: string): string {
 
 /** Characters that command a terminal, turn the direction of writing, or are invisible. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/v
-/** Those of them that text needs: tabs, line feeds, the joiners of Persian and emoji, and Arabic signs. */
+/**
+ * Those of them that text needs: tabs, line feeds, the joiners of Persian and emoji, and Arabic
+ * signs.
+ */
 const NEEDED = /[\t\n\p{Join_Control}\u0600-\u0605\u06dd\u0890\u0891\u08e2]/v
-/** The flag of a region, such as Scotland, is spelt with invisible tags. So it is matched as a whole. */
+/**
+ * The flag of a region, such as Scotland, is spelt with invisible tags. So it is matched as a
+ * whole.
+ */
 const UNPRINTABLE = new RegExp(
   String.raw`(\p{RGI_Emoji_Tag_Sequence})|[${HIDDEN.source}--${NEEDED.source}]`,
   'gv'

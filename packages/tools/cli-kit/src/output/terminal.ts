@@ -1,7 +1,9 @@
-// The output of a command, and questions to its user. They go to the streams of the process, or to memory in tests.
+// The output of a command, and questions to its user. They go to the streams of the process, or to
+// memory in tests.
 //
-// A command prints two kinds of text. Reports are for people, and are escaped wherever they go, since
-// a pager or a log shows them later. Data is for programs: a pipe or a file gets it unchanged.
+// A command prints two kinds of text. Reports are for people, and are escaped wherever they go,
+// since a pager or a log shows them later. Data is for programs: a pipe or a file gets it
+// unchanged.
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
@@ -11,11 +13,16 @@ import { printable, printableLine } from './print.ts'
 export interface Terminal {
   /** Prints the result, in one line or several. */
   out(text: string, style?: 'bold'): void
-  /** Writes exactly this text to the standard output. Absent if that is a terminal. See `printData`. */
+  /**
+   * Writes exactly this text to the standard output. Absent if that is a terminal. See `printData`.
+   */
   pipe?(text: string): void
   /** Prints an error or a warning, in one line. */
   err(text: string): void
-  /** Shows progress in a line that the next call replaces. An empty text removes it. Absent if there is no terminal. */
+  /**
+   * Shows progress in a line that the next call replaces. An empty text removes it. Absent if there
+   * is no terminal.
+   */
   status?(text: string): void
   /** Whether `out` is a terminal that may be coloured. */
   readonly colour: boolean
@@ -67,7 +74,9 @@ export function guardConsole(): void {
   }
 }
 
-/** Prints code or an export. A pipe or a file gets exactly this text; a terminal gets it escaped. */
+/**
+ * Prints code or an export. A pipe or a file gets exactly this text; a terminal gets it escaped.
+ */
 export function printData(terminal: Terminal, text: string): void {
   if (terminal.pipe) terminal.pipe(text)
   else terminal.out(text.replaceAll('\r\n', '\n').replace(/\n$/, ''))
@@ -78,7 +87,10 @@ export function printValue(terminal: Terminal, value: unknown): void {
   printData(terminal, `${JSON.stringify(value, null, 2)}\n`)
 }
 
-/** With `--json`, programs read the standard error too, so the warning is JSON then. @param label what precedes it otherwise */
+/**
+ * With `--json`, programs read the standard error too, so the warning is JSON then.
+ * @param label what precedes it otherwise
+ */
 export function printWarning(
   terminal: Terminal,
   { json }: { readonly json?: boolean | undefined },
@@ -89,13 +101,14 @@ export function printWarning(
 }
 
 function status(text: string): void {
-  // Erases the rest of the previous text. The text is truncated, because a wrapped line could not be erased.
+  // Erases the rest of the previous text. The text is truncated, because a wrapped line could not
+  // be erased.
   process.stderr.write(`\r${text.slice(0, (process.stderr.columns || 80) - 1)}\x1b[K`)
 }
 
 /**
- * Backpressure: resolves when a slow reader has consumed the output, so that it does not pile up in memory. Resolves to false if the reader
- * has exited, as in `halley keys --all | head`.
+ * Backpressure: resolves when a slow reader has consumed the output, so that it does not pile up in
+ * memory. Resolves to false if the reader has exited, as in `halley keys --all | head`.
  */
 export async function outputDrained(): Promise<boolean> {
   const { stdout } = process

@@ -1,6 +1,6 @@
-// Reads the text of a settings file: one JSON object, which may have comments and trailing commas, like a
-// tsconfig.json. Babel, which the command has anyway, gives each setting its line for error messages. These
-// never quote a value, which may be a token.
+// Reads the text of a settings file: one JSON object, which may have comments and trailing commas,
+// like a tsconfig.json. Babel, which the command has anyway, gives each setting its line for error
+// messages. These never quote a value, which may be a token.
 import { parseExpression } from '@babel/parser'
 import { CliError } from '../errors.ts'
 
@@ -15,7 +15,10 @@ export interface Setting {
   readonly end: number
 }
 
-/** A backslash that is no escape which a setting could need. JSON would read `C:\temp` with a tab in it. */
+/**
+ * A backslash that is no escape which a setting could need. JSON would read `C:\temp` with a tab in
+ * it.
+ */
 const LONE_BACKSLASH = /(?<!\\)(?:\\\\)*\\(?![\\"/]|u[\da-f]{4})/i
 
 /** @throws CliError FILE_INVALID */

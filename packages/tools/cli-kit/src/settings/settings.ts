@@ -1,5 +1,6 @@
-// --config FILE: the flags of a command in a file. A setting has the name of its flag without the dashes, and passes through the flag's own
-// parser. So the flags stay the only declaration, of the file and of its JSON schema.
+// --config FILE: the flags of a command in a file. A setting has the name of its flag without the
+// dashes, and passes through the flag's own parser. So the flags stay the only declaration, of the
+// file and of its JSON schema.
 //
 //   { "listen": ["/ip4/10.0.0.1/tcp/4001"], "secret-file": "secret", "workers": 4, "mdns": true }
 import { homedir } from 'node:os'
@@ -18,7 +19,8 @@ const FILE_VALUES = new WeakMap<Command, Record<string, unknown>>()
 
 /**
  * Adds `--config`. Flags and variables override the file.
- * @param only the names of the flags that the file may set. Default: all that the command has by now
+ * @param only the names of the flags that the file may set. Default: all that the command has by
+ *   now
  */
 export function withSettings(command: Command, option: Option, only?: readonly string[]): void {
   const flags = settingsOf(command).filter((flag) => only?.includes(flag.name()) ?? true)
@@ -102,7 +104,10 @@ function parsedBy(flag: Option, value: unknown, folder: string): unknown {
   return items.map((item) => parse(undefined, item))
 }
 
-/** The value, with a path in it resolved against the folder of the file. The flag's placeholder, such as `<file>`, says whether it takes a path. */
+/**
+ * The value, with a path in it resolved against the folder of the file. The flag's placeholder,
+ * such as `<file>`, says whether it takes a path.
+ */
 function located({ flags }: Option, text: string, folder: string): string {
   if (flags.endsWith('<token>') && text.startsWith('@')) return `@${pathOf(text.slice(1), folder)}`
   const isPath = /<(?:file|folder)>$/.test(flags)

@@ -1,6 +1,6 @@
-// Finds environment variables that begin with HALLEY_ and resemble a flag, but that nothing reads. With
-// HALLEY_SECRET for HALLEY_SECRET_FILE, a node would run unprotected. Other names are left alone, because
-// scripts and webhooks may have variables of their own.
+// Finds environment variables that begin with HALLEY_ and resemble a flag, but that nothing reads.
+// With HALLEY_SECRET for HALLEY_SECRET_FILE, a node would run unprotected. Other names are left
+// alone, because scripts and webhooks may have variables of their own.
 import { isNearMiss } from '@halley/model/spelling'
 import type { Command, Option } from 'commander'
 
@@ -13,8 +13,8 @@ export const ENVIRONMENT = {
 }
 
 /**
- * The variables that replace a flag of any command, because a shell that starts a node often asks it too.
- * A command may be the only one that is loaded, so it cannot ask the others.
+ * The variables that replace a flag of any command, because a shell that starts a node often asks
+ * it too. A command may be the only one that is loaded, so it cannot ask the others.
  */
 const FLAG_VARIABLES = [
   'HALLEY_CLIENT_CONFIG',
@@ -31,7 +31,9 @@ const FLAG_VARIABLES = [
 
 const PREFIX = /^halley_/i
 
-/** For the flags that protect a node: other names that an operator may guess for their variables. */
+/**
+ * For the flags that protect a node: other names that an operator may guess for their variables.
+ */
 const GUESSES: Readonly<Record<string, readonly string[]>> = {
   'secret-file': [
     'secret',
@@ -47,7 +49,10 @@ const GUESSES: Readonly<Record<string, readonly string[]>> = {
   config: ['config-file', 'config-path', 'settings']
 }
 
-/** For a command that asks a node. With a misspelt HALLEY_NODE, it would act on the node of this machine. */
+/**
+ * For a command that asks a node. With a misspelt HALLEY_NODE, it would act on the node of this
+ * machine.
+ */
 export function clientVariableFaults(command: Command, env: NodeJS.ProcessEnv): string[] {
   const flags = command.options.filter(({ envVar }) => envVar !== undefined)
   return flags.some(({ envVar }) => envVar === 'HALLEY_NODE')
@@ -55,7 +60,10 @@ export function clientVariableFaults(command: Command, env: NodeJS.ProcessEnv): 
     : []
 }
 
-/** Names each unknown variable that resembles one of the flags. No value is quoted: it may be a secret. */
+/**
+ * Names each unknown variable that resembles one of the flags. No value is quoted: it may be a
+ * secret.
+ */
 export function variableFaults(
   command: Command,
   env: NodeJS.ProcessEnv,

@@ -1,15 +1,19 @@
-// Takes a backup: copies the named nodes into the folder's draft, one at a time, and then decides what becomes of the folder's earlier backup.
+// Takes a backup: copies the named nodes into the folder's draft, one at a time, and then decides
+// what becomes of the folder's earlier backup.
 //
 // A folder that has copies is in one of five states:
 //
-//   unfinished   A command has failed or was killed before it had copied all named nodes. Its notes say `isIncomplete`, so a restore refuses the folder.
+//   unfinished   A command has failed or was killed before it had copied all named nodes. Its notes
+//                say `isIncomplete`, so a restore refuses the folder.
 //   whole        All named nodes were copied, and a restore brings back every object.
-//   flawed       All named nodes were copied, but a restore would miss something, for example because they are too few.
+//   flawed       All named nodes were copied, but a restore would miss something, for example
+//                because they are too few.
 //   damaged      A copy cannot be read.
 //   in use       A restore or another program has a copy open.
 //
-// A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or replaces it (`#replace`). folder.ts describes the
-// folder, its draft and its notes, and cut.ts the consistent snapshot ("cut") of the ordered objects.
+// A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or
+// replaces it (`#replace`). folder.ts describes the folder, its draft and its notes, and cut.ts the
+// consistent snapshot ("cut") of the ordered objects.
 import { existsSync, mkdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
@@ -53,12 +57,15 @@ export interface BackupOptions extends NodesOptions {
 type FolderState = 'unfinished' | 'whole' | 'flawed' | 'damaged' | 'in use'
 
 /**
- * How long a copy counts as recent. Older copies are not mixed with new ones: nodes forget a deletion after a week, and an old copy would then
- * bring the object back.
+ * How long a copy counts as recent. Older copies are not mixed with new ones: nodes forget a
+ * deletion after a week, and an old copy would then bring the object back.
  */
 const RECENT_MS = 6 * 3_600_000
 
-/** The free space that a new backup should find, in sizes of the last one. The databases may have grown. */
+/**
+ * The free space that a new backup should find, in sizes of the last one. The databases may have
+ * grown.
+ */
 const ROOM_IN_BACKUPS = 2
 
 /** @throws CliError the first failure of a node, FOLDER_IN_USE, NAME_TAKEN, FILE_UNWRITABLE */
@@ -96,7 +103,10 @@ class BackupRun {
   readonly #failures = new Map<string, CliError>()
   /** The paths of the new backup's copies, by node. */
   readonly #copies = new Map<string, string>()
-  /** The copies that have yet to be printed. A script may use a path at once, so it is printed only when the copy will move no further. */
+  /**
+   * The copies that have yet to be printed. A script may use a path at once, so it is printed only
+   * when the copy will move no further.
+   */
   readonly #unreported: { readonly id: string; readonly verb: 'copied' | 'had copied' }[] = []
   readonly #cut = new BackupCut((text) => this.#say(text))
   #quorum = { n: 1, r: 1 }
@@ -118,7 +128,8 @@ class BackupRun {
     await this.#makeRoom()
     const replaced = replacedIn(this.#folder)
     const earlier = await this.#begin()
-    // New copies enter the folder one by one only if they spoil no backup there. Otherwise they wait in the draft.
+    // New copies enter the folder one by one only if they spoil no backup there. Otherwise they
+    // wait in the draft.
     const isInPlace =
       databasesIn(this.#folder).length === 0 || (earlier.isIncomplete && this.#continues(earlier))
     try {
@@ -161,7 +172,10 @@ class BackupRun {
     }
   }
 
-  /** Takes over the copies that this backup continues. Returns the folder's earlier backup, which may have no copies. */
+  /**
+   * Takes over the copies that this backup continues. Returns the folder's earlier backup, which
+   * may have no copies.
+   */
   async #begin(): Promise<Backup> {
     const { resume = false } = this.#options
     const earlier = ownBackup(this.#folder)
@@ -182,19 +196,27 @@ class BackupRun {
     return earlier
   }
 
-  /** Whether the backup has none of the named nodes. A script may copy one node with each command. */
+  /**
+   * Whether the backup has none of the named nodes. A script may copy one node with each command.
+   */
   #isExtending(earlier: Backup): boolean {
     return !nodesIn(earlier).some((id) => this.#targets.has(id))
   }
 
-  /** Whether the named nodes are a part of a backup that has enough copies, and are too few to replace it. */
+  /**
+   * Whether the named nodes are a part of a backup that has enough copies, and are too few to
+   * replace it.
+   */
   #namesTooFewOf(earlier: Backup): boolean {
     const nodes = new Set(nodesIn(earlier))
     const isPart = nodes.isSupersetOf(this.#targets)
     return isPart && nodes.size >= earlier.needed && this.#targets.size < this.#neededCopies()
   }
 
-  /** How many copies a backup needs. Each object is on N nodes, so one of them is still in a backup that leaves out N - 1 nodes. */
+  /**
+   * How many copies a backup needs. Each object is on N nodes, so one of them is still in a backup
+   * that leaves out N - 1 nodes.
+   */
   #neededCopies(): number {
     const nodes = this.#connected.union(this.#targets).union(this.#copies)
     const spare = this.#quorum.n - 1
@@ -210,14 +232,18 @@ class BackupRun {
   }
 
   /**
-   * Whether a backup has to be set aside instead of deleted. A script that is run again with --resume relies on its recent copies. And nobody
-   * expects to lose the copy of a node that the command did not name.
+   * Whether a backup has to be set aside instead of deleted. A script that is run again with
+   * --resume relies on its recent copies. And nobody expects to lose the copy of a node that the
+   * command did not name.
    */
   #mustKeep(backup: Backup): boolean {
     return (this.#options.resume === true && isRecent(backup)) || this.#omitsPeerOf(backup)
   }
 
-  /** Whether the given backup has a node that is still in the cluster, and that the new backup leaves out. */
+  /**
+   * Whether the given backup has a node that is still in the cluster, and that the new backup
+   * leaves out.
+   */
   #omitsPeerOf(backup: Backup): boolean {
     return nodesIn(backup).some(
       (id) => this.#known.has(id) && !this.#targets.has(id) && !this.#copies.has(id)
@@ -263,7 +289,8 @@ class BackupRun {
   /** @param replaced the paths of the backups that earlier commands have replaced */
   async #finish(earlier: Backup, replaced: readonly string[]): Promise<void> {
     await this.#cut.end()
-    // A finished backup that gains no copy is as whole as it was, even if the cluster has grown since.
+    // A finished backup that gains no copy is as whole as it was, even if the cluster has grown
+    // since.
     const isUnchanged =
       !earlier.isIncomplete &&
       this.#continues(earlier) &&
@@ -274,7 +301,8 @@ class BackupRun {
     const isContinued = this.#continues(earlier)
     if (isContinued) await this.#swap(backup)
     else await this.#replace(earlier, backup, flaws)
-    // A command that only continues a backup has set none aside, so the script may still rely on the last one.
+    // A command that only continues a backup has set none aside, so the script may still rely on
+    // the last one.
     const isNeeded = (aside: Backup) =>
       isContinued ? this.#mustKeep(aside) : this.#omitsPeerOf(aside)
     for (const path of replaced) {
@@ -291,8 +319,9 @@ class BackupRun {
   }
 
   /**
-   * Before new copies take room, deletes the replaced backups of which the folder's backup has every node. Recent ones stay while the disk has room
-   * to spare. So room for two backups is enough, however often a script runs.
+   * Before new copies take room, deletes the replaced backups of which the folder's backup has
+   * every node. Recent ones stay while the disk has room to spare. So room for two backups is
+   * enough, however often a script runs.
    */
   async #makeRoom(): Promise<void> {
     const earlier = ownBackup(this.#folder)
@@ -309,15 +338,18 @@ class BackupRun {
   }
 
   /**
-   * Whether nobody can miss a replaced backup: it is old, or nothing in it has changed since. The folder's backup then stands for it, but
-   * only --resume will set that one aside in its turn.
+   * Whether nobody can miss a replaced backup: it is old, or nothing in it has changed since. The
+   * folder's backup then stands for it, but only --resume will set that one aside in its turn.
    */
   async #isOutdated(aside: Backup): Promise<boolean> {
     if (!isRecent(aside)) return true
     return this.#options.resume === true && holdsAllOf(ownBackup(this.#folder), aside)
   }
 
-  /** Deletes a replaced backup, unless the folder's backup may lack objects that are still alive, or its copies are worse. */
+  /**
+   * Deletes a replaced backup, unless the folder's backup may lack objects that are still alive, or
+   * its copies are worse.
+   */
   async #prune(path: string): Promise<void> {
     const backup = ownBackup(this.#folder)
     const { flaws } = await survey(backup)
@@ -329,9 +361,10 @@ class BackupRun {
   }
 
   /**
-   * Whether the new backup has every object of an older one, which has copies of these databases. Each object is in N of them, or in all if
-   * there are fewer. If the new backup lacks that many, for example because the nodes have lost their disks, it may lack an object too.
-   * The set is empty if the older copies cannot be opened, and the answer is then no.
+   * Whether the new backup has every object of an older one, which has copies of these databases.
+   * Each object is in N of them, or in all if there are fewer. If the new backup lacks that many,
+   * for example because the nodes have lost their disks, it may lack an object too. The set is
+   * empty if the older copies cannot be opened, and the answer is then no.
    */
   async #covers(backup: Backup, databases: ReadonlySet<string>): Promise<boolean> {
     const replicas = Math.min(databases.size, this.#quorum.n)
@@ -340,7 +373,8 @@ class BackupRun {
   }
 
   /**
-   * Puts the new backup in the place of the earlier one, unless that is in use, or is whole while the new one is flawed. The earlier backup is:
+   * Puts the new backup in the place of the earlier one, unless that is in use, or is whole while
+   * the new one is flawed. The earlier backup is:
    * - set aside until the user deletes it, if it may have objects that the new one lacks;
    * - set aside until a later backup deletes it, if somebody may still rely on it (`#mustKeep`);
    * - deleted otherwise.
@@ -369,14 +403,18 @@ class BackupRun {
     } else await this.#swap(backup)
   }
 
-  /** Why the new backup may lack writes that the earlier one has. Undefined if there is no such risk. */
+  /**
+   * Why the new backup may lack writes that the earlier one has. Undefined if there is no such
+   * risk.
+   */
   #lossAgainst(earlier: Backup): string | undefined {
     const { n, r } = this.#quorum
     const absent = nodesIn(earlier).filter((id) => !this.#copies.has(id))
     const down = absent.filter((id) => this.#known.has(id))
     // N nodes may be all the homes of an object.
     if (down.length >= n) return `it lacks ${down.join(', ')}`
-    // A node that was restarted alone lists no peers, so none of them counts as down. Its quorum still shows that nodes are missing.
+    // A node that was restarted alone lists no peers, so none of them counts as down. Its quorum
+    // still shows that nodes are missing.
     const up = this.#connected.union(this.#targets)
     if (absent.length === 0 || up.size >= r) return undefined
     return `it lacks ${absent.join(', ')}, and may be stale, because too few nodes are up for a read`

@@ -1,5 +1,6 @@
-// The copies of a backup are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile.
-// The code calls that snapshot a cut. A backup is most needed when something is wrong, so it continues without one, and warns.
+// The copies of a backup are from different moments. So the groups of ordered objects keep a
+// consistent snapshot in their databases meanwhile. The code calls that snapshot a cut. A backup is
+// most needed when something is wrong, so it continues without one, and warns.
 import { type ApiRequest, ask, getJson, type Target } from '@halley/cli-kit'
 import { HeldCut } from '@halley/exports'
 import type { GroupView } from 'halley'

@@ -1,4 +1,5 @@
-// The folder of a backup, and how a new backup replaces the one in it. A process that is killed at any step leaves one of the two whole.
+// The folder of a backup, and how a new backup replaces the one in it. A process that is killed at
+// any step leaves one of the two whole.
 //
 //   12D3KooW…/     a copy: the data folder of a node, named after its id
 //   CUT            the id of the consistent snapshot in the copies
@@ -8,9 +9,9 @@
 //   earlier-TIME/  a backup that may have the only copies of some objects; only the user deletes it
 //   replaced-TIME/ a backup that is kept for a while; a later backup deletes it
 //
-// A new backup is written to `halley-backup.part/draft`. It takes effect when the file `halley-backup.part/plan.json` appears. `finishSwap` then
-// moves the copies, and may be repeated. Until it has ended, `readBackup` follows the plan,
-// and the file INCOMPLETE marks the folder.
+// A new backup is written to `halley-backup.part/draft`. It takes effect when the file
+// `halley-backup.part/plan.json` appears. `finishSwap` then moves the copies, and may be repeated.
+// Until it has ended, `readBackup` follows the plan, and the file INCOMPLETE marks the folder.
 
 import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -67,7 +68,10 @@ function isTruncated(path: string): boolean {
   return !hasDatabase(path) && existsSync(join(path, 'halley.mdb.new'))
 }
 
-/** The copies that a backup may replace, whole or not. One with an identity is not among them, because a node has been started on it. */
+/**
+ * The copies that a backup may replace, whole or not. One with an identity is not among them,
+ * because a node has been started on it.
+ */
 export function ownCopies(folder: string): string[] {
   return namesIn(folder).filter(
     (name) =>
@@ -89,7 +93,10 @@ export function asideName(kind: 'earlier' | 'replaced', time: number): string {
   return `${kind}-${new Date(time).toISOString().replaceAll(':', '-')}`
 }
 
-/** The paths of the replaced backups that may be deleted. One to which the user has added a file is not among them. */
+/**
+ * The paths of the replaced backups that may be deleted. One to which the user has added a file is
+ * not among them.
+ */
 export function replacedIn(folder: string): string[] {
   const paths = namesIn(folder)
     .filter((name) => REPLACED.test(name))
@@ -100,7 +107,10 @@ export function replacedIn(folder: string): string[] {
   })
 }
 
-/** Deletes a subfolder. It is moved first, so that a kill leaves no half of a backup. The caller holds the lock. */
+/**
+ * Deletes a subfolder. It is moved first, so that a kill leaves no half of a backup. The caller
+ * holds the lock.
+ */
 export async function discard(folder: string, path: string): Promise<void> {
   const bin = join(workOf(folder), basename(path))
   await move(path, bin)

@@ -1,11 +1,15 @@
-// Lets one backup at a time write to a folder. The lock is that of a data folder, which ends with its process, even after `kill -9`.
+// Lets one backup at a time write to a folder. The lock is that of a data folder, which ends with
+// its process, even after `kill -9`.
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { CliError } from '@halley/cli-kit'
 import { steadyMs } from '@halley/clock'
 import { draftOf, workOf } from './folder.ts'
 
-/** A script may start one command for each node at once, and each then waits for the copies of the others. */
+/**
+ * A script may start one command for each node at once, and each then waits for the copies of the
+ * others.
+ */
 const WAIT_MS = 6 * 3_600_000
 const RETRY_MS = 200
 
@@ -52,7 +56,10 @@ async function tryLock(work: string): Promise<(() => Promise<void>) | undefined>
   return undefined
 }
 
-/** Removes the lock's folder, unless it has a draft to resume. It is renamed under the lock, so that the next backup makes its own. */
+/**
+ * Removes the lock's folder, unless it has a draft to resume. It is renamed under the lock, so that
+ * the next backup makes its own.
+ */
 async function unlock(folder: string, release: () => Promise<void>): Promise<void> {
   if (existsSync(draftOf(folder))) return release()
   const removed = `${workOf(folder)}.${process.pid}`

@@ -17,7 +17,10 @@ export async function flawsOf({ copies, cut, needed }: Backup): Promise<string[]
   return found
 }
 
-/** Whether a backup has all objects of an earlier one, unchanged. The answer is no if either cannot be read. */
+/**
+ * Whether a backup has all objects of an earlier one, unchanged. The answer is no if either cannot
+ * be read.
+ */
 export async function holdsAllOf(backup: Backup, earlier: Backup): Promise<boolean> {
   const { readCopies } = await import('halley/internal')
   const objects = readCopies(backup.copies, [], backup.cut)
@@ -37,7 +40,10 @@ export async function holdsAllOf(backup: Backup, earlier: Backup): Promise<boole
   }
 }
 
-/** The ids of the databases that were copied. A node that has lost its disk has another one, even if it keeps its own id. */
+/**
+ * The ids of the databases that were copied. A node that has lost its disk has another one, even if
+ * it keeps its own id.
+ */
 export async function databasesOf({ copies }: Backup): Promise<Set<string>> {
   const { openLmdbStorage } = await import('@halley/storage')
   const ids = new Set<string>()

@@ -1,7 +1,9 @@
-// Computes what `halley cluster add` writes: the files of a further node, and the changes to the files of its cluster.
+// Computes what `halley cluster add` writes: the files of a further node, and the changes to the
+// files of its cluster.
 //
-// The folder that `halley cluster init` made is the only record of the cluster, and people edit its files. So the new node gets the present
-// settings of the newest node (`model` below), and in the other files only the lists of addresses grow.
+// The folder that `halley cluster init` made is the only record of the cluster, and people edit its
+// files. So the new node gets the present settings of the newest node (`model` below), and in the
+// other files only the lists of addresses grow.
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { isAbsolute, join, normalize } from 'node:path'
@@ -46,7 +48,10 @@ const SHARED_FILES = [
   'tracker-object'
 ]
 
-/** @param given the new node's host; undefined for this machine @throws CliError FILE_UNREADABLE, FILE_INVALID, REQUEST_INVALID */
+/**
+ * @param given the new node's host; undefined for this machine
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID, REQUEST_INVALID
+ */
 export async function addition(
   cluster: string,
   given: string | undefined,
@@ -212,7 +217,10 @@ function freePorts(members: readonly Member[], host: string, wanted: Partial<Por
   }
 }
 
-/** The text of a settings file with more items in one list. The rest of the text stays, with its comments. */
+/**
+ * The text of a settings file with more items in one list. The rest of the text stays, with its
+ * comments.
+ */
 function withItems(text: string, file: string, name: string, items: readonly string[]): string {
   const settings = parseSettings(text, file)
   const setting = settings.find((one) => one.name === name)

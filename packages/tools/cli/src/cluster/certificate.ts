@@ -1,4 +1,5 @@
-// Makes a self-signed TLS certificate for one host. Node.js can sign and read certificates, but cannot write one.
+// Makes a self-signed TLS certificate for one host. Node.js can sign and read certificates, but
+// cannot write one.
 import { isIP } from 'node:net'
 
 /** Apple's systems refuse a certificate that is valid for longer. */
@@ -6,7 +7,8 @@ const VALID_DAYS = 825
 const DAY_MS = 86_400_000
 
 /**
- * The certificate and its private key, in PEM. It is valid for `localhost` too, for tunnels and for commands on the node's own machine.
+ * The certificate and its private key, in PEM. It is valid for `localhost` too, for tunnels and for
+ * commands on the node's own machine.
  * @param name tells it from the other certificates that a client trusts
  */
 export async function selfSigned(
@@ -16,7 +18,8 @@ export async function selfSigned(
 ): Promise<{ cert: string; key: string }> {
   // Loaded only here, so that the other commands start faster.
   const { generate } = (await import('selfsigned')).default
-  // RFC 5280 numbers the kinds of name: 2 is a host name, and 7 an address. A URL writes all groups of an IPv6 address in hex.
+  // RFC 5280 numbers the kinds of name: 2 is a host name, and 7 an address. A URL writes all groups
+  // of an IPv6 address in hex.
   const altNames = [...new Set([host, 'localhost', '127.0.0.1'])].map((value) => {
     if (isIP(value) === 0) return { type: 2, value } as const
     const ip = isIP(value) === 4 ? value : new URL(`http://[${value}]`).hostname.slice(1, -1)

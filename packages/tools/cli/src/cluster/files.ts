@@ -1,5 +1,5 @@
-// The files of a new cluster, as `halley cluster init` writes them (docs/start/production.md). Each node's folder has all that the node
-// needs, so that it can be copied to its machine.
+// The files of a new cluster, as `halley cluster init` writes them (docs/start/production.md). Each
+// node's folder has all that the node needs, so that it can be copied to its machine.
 import { randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
@@ -93,7 +93,8 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
       data: 'data',
       listen: [listen],
       ...(dialled !== listen && { announce: [dialled] }),
-      // Each node names all others, so that they may start in any order, and any of them may lose its disk.
+      // Each node names all others, so that they may start in any order, and any of them may lose
+      // its disk.
       bootstrap: nodes.map((other) => other.dialled).filter((other) => other !== dialled),
       ...(nodes.length < 3 && { n: nodes.length, r: 1, w: nodes.length }),
       'secret-file': 'secret',
@@ -118,8 +119,8 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
 }
 
 /**
- * A node listens on all addresses of its machine, because in a cloud the public one belongs to none of its interfaces. Without TLS, only a
- * proxy on that machine may reach its HTTP interface.
+ * A node listens on all addresses of its machine, because in a cloud the public one belongs to none
+ * of its interfaces. Without TLS, only a proxy on that machine may reach its HTTP interface.
  */
 export function addressesOf(
   host: string,

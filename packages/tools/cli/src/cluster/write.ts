@@ -1,4 +1,5 @@
-// Writes the files of a cluster, so that only their owner can read them, and so that a full disk leaves nothing half written.
+// Writes the files of a cluster, so that only their owner can read them, and so that a full disk
+// leaves nothing half written.
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
@@ -6,7 +7,8 @@ import { dirname, join, resolve } from 'node:path'
 import { CliError, unwritable } from '@halley/cli-kit'
 
 /**
- * Makes a new folder, and never replaces the secrets in an existing one. Everything is written under temporary names first, and then renamed.
+ * Makes a new folder, and never replaces the secrets in an existing one. Everything is written
+ * under temporary names first, and then renamed.
  * @param files the text of each file, by its path in the folder
  * @param replaced the new text of files elsewhere
  * @throws CliError NAME_TAKEN, FILE_UNWRITABLE

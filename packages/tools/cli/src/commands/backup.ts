@@ -1,4 +1,5 @@
-// halley backup FOLDER: copies the databases of running nodes. ../backup has the code that takes a backup, and the format of its folder.
+// halley backup FOLDER: copies the databases of running nodes. ../backup has the code that takes a
+// backup, and the format of its folder.
 import { type Command, isStream, type Terminal } from '@halley/cli-kit'
 import { type BackupOptions, backUp } from '../backup/backup.ts'
 

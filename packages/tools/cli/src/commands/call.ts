@@ -1,5 +1,6 @@
-// halley call CLASS ID METHOD [ARGUMENT…]: calls a method on one instance of a deployed class, or watches the method's result as the
-// instance changes. With --each, it makes a call for each record of a file (../load).
+// halley call CLASS ID METHOD [ARGUMENT…]: calls a method on one instance of a deployed class, or
+// watches the method's result as the instance changes. With --each, it makes a call for each record
+// of a file (../load).
 
 import {
   askUntilAnswered,
@@ -75,7 +76,8 @@ export function addCall(program: Command, terminal: Terminal): void {
         if (each !== undefined) {
           if (options.progress === undefined && (await isStream(each)))
             command.error('error: a load from a pipe needs --progress, so that it can be continued')
-          // Fields are blanked, not left out, so that an error has the right number of its argument.
+          // Fields are blanked, not left out, so that an error has the right number of its
+          // argument.
           const blanked = typed.map((text) => (fieldOf(text) ? '' : text))
           const constants = methodArguments(command, blanked)
           const args = typed.map((text, at) => {

@@ -1,8 +1,8 @@
-// halley class …: lists deployed classes and their instances, shows the progress of a rollout, pauses it or rolls it back, and
-// removes a class.
+// halley class …: lists deployed classes and their instances, shows the progress of a rollout,
+// pauses it or rolls it back, and removes a class.
 //
-// A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
-// visits all instances (the sweep) reaches it.
+// A rollout moves instances to a new version of their class. An instance upgrades when it is next
+// called, or when the background job that visits all instances (the sweep) reaches it.
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '@halley/class-model'
 import {
@@ -249,8 +249,8 @@ function addRemove(parent: Command, terminal: Terminal): Command {
 }
 
 /**
- * Polls until the rollout, the migrations and the indexes are done, and returns the status. Failing migrations end the wait, since only a deploy cures
- * them.
+ * Polls until the rollout, the migrations and the indexes are done, and returns the status. Failing
+ * migrations end the wait, since only a deploy cures them.
  */
 async function finalStatusOf(
   options: NodeOptions,

@@ -1,5 +1,6 @@
-// halley cluster init HOST…: writes the files for a production cluster, with a secret, tokens and TLS. ../cluster/files.ts has their contents.
-// halley cluster add [HOST]: prepares a further node (../cluster/addition.ts), and says what to copy and to restart.
+// halley cluster init HOST…: writes the files for a production cluster, with a secret, tokens and
+// TLS. ../cluster/files.ts has their contents. halley cluster add [HOST]: prepares a further node
+// (../cluster/addition.ts), and says what to copy and to restart.
 import { randomBytes } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import {
@@ -94,7 +95,9 @@ export function addCluster(program: Command, terminal: Terminal): void {
   parent.examples(...examples, 'halley cluster add d.example.org')
 }
 
-/** Only leaders run code, and five groups for each node spread them evenly (docs/operate/layout.md). */
+/**
+ * Only leaders run code, and five groups for each node spread them evenly (docs/operate/layout.md).
+ */
 function groupsFor(nodes: number): number {
   const { default: fewest, range } = TUNING_OPTIONS.orderedGroups
   return Math.min(Math.max(5 * nodes, fewest), range[1])
@@ -117,7 +120,8 @@ async function init(
   const settings = {
     placement: options.placement,
     groups,
-    // Long enough for a reboot, which then moves only the writes that the node has missed. A ring has no stand-ins.
+    // Long enough for a reboot, which then moves only the writes that the node has missed. A ring
+    // has no stand-ins.
     ...(options.placement !== 'ring' && { 'stand-in-after': '2m' }),
     ...(!tls && { 'http-proxy': [LOOPBACK] }),
     'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,

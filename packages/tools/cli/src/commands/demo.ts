@@ -1,5 +1,6 @@
-// halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows that they are still there. The node
-// returns, and the network stays up for the user to try. The steps are in ../demo/story.ts.
+// halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows
+// that they are still there. The node returns, and the network stays up for the user to try. The
+// steps are in ../demo/story.ts.
 
 import {
   type Command,
@@ -83,7 +84,9 @@ function introduce({ name, id, http, pid }: Child, narrator: Narrator): void {
   narrator.rows([[name, http, `process ${pid}`, id]])
 }
 
-/** Lists a node with a copy of the greeting first, so that the console it links to shows the object. */
+/**
+ * Lists a node with a copy of the greeting first, so that the console it links to shows the object.
+ */
 async function withGreeting(nodes: readonly Child[]): Promise<readonly Child[]> {
   for (const node of nodes) {
     const body = await request(node, { method: 'GET', path: '/v1/keys?prefix=greeting' })

@@ -1,5 +1,6 @@
-// halley deploy: deploys the classes, workflows and page of a project, or the classes in the named files; packages/tools/project has the steps.
-// halley deploy KEY FILE: gives a single object new code. Both keep the state.
+// halley deploy: deploys the classes, workflows and page of a project, or the classes in the named
+// files; packages/tools/project has the steps. halley deploy KEY FILE: gives a single object new
+// code. Both keep the state.
 import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
 import {
@@ -134,7 +135,8 @@ export function addDeploy(program: Command, terminal: Terminal): void {
         if (file === undefined) return deployFiles(deploy, [first])
         if (more.length > 0) return deployFiles(deploy, [first, file, ...more])
         const code = await readCode(file)
-        // Two arguments are two classes if both name scripts and the second is a class. Otherwise they are KEY FILE.
+        // Two arguments are two classes if both name scripts and the second is a class. Otherwise
+        // they are KEY FILE.
         if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
           return deployFiles(deploy, [first, file])
         refuseFileAsKey(command, first, file)
@@ -158,8 +160,9 @@ export function addDeploy(program: Command, terminal: Terminal): void {
 }
 
 /**
- * Deploys the classes, the workflows and the page of the project in a folder. It compiles and checks the classes, and builds the page; a dry
- * run ends there. It then uploads the page, deploys the changed classes, and adds the release, which makes the page live.
+ * Deploys the classes, the workflows and the page of the project in a folder. It compiles and
+ * checks the classes, and builds the page; a dry run ends there. It then uploads the page, deploys
+ * the changed classes, and adds the release, which makes the page live.
  */
 async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   const { command, options, terminal } = deploy
@@ -194,7 +197,8 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
     return dryRun(plans, classes, { ...options, page: pageChange }, terminal)
   }
   if (page !== undefined) await upload(options, page, terminal)
-  // New classes go first: nothing calls them yet, while the new version of another class may need them at once.
+  // New classes go first: nothing calls them yet, while the new version of another class may need
+  // them at once.
   const newFirst = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
   const changed = newFirst.filter(({ change }) => change !== 'unchanged')
   const deployed = await undoably(changed, options, terminal, () =>
@@ -244,7 +248,8 @@ async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<vo
   const deployed = await undoably(compiled, options, terminal, () =>
     apply(compiled, classes, options.percent)
   )
-  // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the deploy before it.
+  // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the
+  // deploy before it.
   const releases = await releasesAt(options)
   const names = compiled.map(({ name }) => name)
   if (releases.length > 0) await addRelease(options, names)

@@ -1,7 +1,9 @@
-// halley dev: the development server for an application, which consists of classes and a web page (packages/tools/project/src/dev/serve.ts).
+// halley dev: the development server for an application, which consists of classes and a web page
+// (packages/tools/project/src/dev/serve.ts).
 //
-// halley dev FILE, for a single object: runs it in a simulated network, gives it the new code each time the file is saved, and offers a
-// prompt to use it. Answers go to the standard output, and everything else to standard error. So scripts can use the prompt, too.
+// halley dev FILE, for a single object: runs it in a simulated network, gives it the new code each
+// time the file is saved, and offers a prompt to use it. Answers go to the standard output, and
+// everything else to standard error. So scripts can use the prompt, too.
 
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -236,7 +238,10 @@ class Prompt {
     this.#typing?.prompt(true)
   }
 
-  /** Resolves at the end of the input, at `exit` and at Ctrl-C. @throws CliError COMMANDS_FAILED if commands of a script failed */
+  /**
+   * Resolves at the end of the input, at `exit` and at Ctrl-C.
+   * @throws CliError COMMANDS_FAILED if commands of a script failed
+   */
   async read(session: Session): Promise<void> {
     const input = this.#terminal.input ?? Readable.from([])
     if (!this.#isInteractive) return this.#execute(scriptLines(input), session)

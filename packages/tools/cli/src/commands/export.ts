@@ -1,5 +1,5 @@
-// halley export FILE: writes all objects of the network to a file, one per line. packages/tools/exports has the format, and the code that
-// fetches the objects.
+// halley export FILE: writes all objects of the network to a file, one per line.
+// packages/tools/exports has the format, and the code that fetches the objects.
 
 import {
   CliError,

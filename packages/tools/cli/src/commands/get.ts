@@ -1,5 +1,5 @@
-// halley get KEY: prints an object's answer. If concurrent writes conflict, it prints all versions (siblings), and fails.
-// halley source KEY: prints the code of an object, if the object allows it.
+// halley get KEY: prints an object's answer. If concurrent writes conflict, it prints all versions
+// (siblings), and fails. halley source KEY: prints the code of an object, if the object allows it.
 
 import {
   aligned,
@@ -146,7 +146,10 @@ export function addSource(program: Command, terminal: Terminal): void {
     })
 }
 
-/** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */
+/**
+ * With one version, prints only its code, so that it can be saved to a file. With several, prints
+ * each under its name.
+ */
 function showSources(sources: readonly ObjectSource[]): string {
   const [one] = sources
   if (one !== undefined && sources.length === 1) return one.source

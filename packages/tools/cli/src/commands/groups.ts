@@ -1,4 +1,5 @@
-// halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their leaders and members.
+// halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their
+// leaders and members.
 
 import {
   type Command,

@@ -1,4 +1,5 @@
-// halley health: reports whether requests fail, whether objects are under-replicated, and whether it is safe to stop one more node.
+// halley health: reports whether requests fail, whether objects are under-replicated, and whether
+// it is safe to stop one more node.
 
 import {
   aligned,

@@ -1,5 +1,5 @@
-// halley hints: shows the state of hinted handoff at a node. A hint is a copy that it holds for a replica that is down, and delivers when
-// that replica is back.
+// halley hints: shows the state of hinted handoff at a node. A hint is a copy that it holds for a
+// replica that is down, and delivers when that replica is back.
 
 import { type Command, columns, grouped, joinPresent, plural, type Terminal } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'

@@ -1,5 +1,6 @@
-// halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
-// is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
+// halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A
+// regular file is checked first, so that nothing is written if it has an error. A pipe is imported
+// as it arrives, and an error ends the import there.
 
 import { type Command, isStream, keysArgument, Retries, type Terminal } from '@halley/cli-kit'
 import {
@@ -57,7 +58,8 @@ export function addImport(program: Command, terminal: Terminal): void {
             warn(
               `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
             )
-        // The objects that the import replaces are saved first, for `halley undo`. A resumed import has its save already, and --if-absent replaces nothing.
+        // The objects that the import replaces are saved first, for `halley undo`. A resumed import
+        // has its save already, and --if-absent replaces nothing.
         const isSaved = options.after === undefined && !options.ifAbsent
         const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
         let save: Save | undefined
@@ -87,7 +89,10 @@ export function addImport(program: Command, terminal: Terminal): void {
   )
 }
 
-/** Adds the key of each imported object to the save for `halley undo`. The keys in a pipe are known only as they arrive. */
+/**
+ * Adds the key of each imported object to the save for `halley undo`. The keys in a pipe are known
+ * only as they arrive.
+ */
 async function* noting(
   lines: AsyncIterable<Line>,
   save: () => Save | undefined

@@ -1,4 +1,5 @@
-// For `halley init`: decides where a new project's dependency `halley-dht` comes from, and runs npm to install its packages.
+// For `halley init`: decides where a new project's dependency `halley-dht` comes from, and runs npm
+// to install its packages.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -23,9 +24,11 @@ export interface Dependency {
 }
 
 /**
- * Makes the project depend on the Halley that is running: on its checkout, on the registry or URL that it was installed from, or on a copy.
+ * Makes the project depend on the Halley that is running: on its checkout, on the registry or URL
+ * that it was installed from, or on a copy.
  *
- * A project is never linked to an installed package. That one may be updated or removed, and would not find the project's React.
+ * A project is never linked to an installed package. That one may be updated or removed, and would
+ * not find the project's React.
  * @throws CliError INSTALL_FAILED
  */
 export async function halleyFor(project: string): Promise<Dependency> {

@@ -1,4 +1,5 @@
-// halley inspect KEY: shows the versions of an object, the nodes that hold them, and the clients in its room, but never its state or its code.
+// halley inspect KEY: shows the versions of an object, the nodes that hold them, and the clients in
+// its room, but never its state or its code.
 
 import { OBJECT_ROWS_BYTES } from '@halley/class-model'
 import {
@@ -320,7 +321,10 @@ function showMessage(message: string | undefined, ownedBy: string | undefined): 
   return `; the object hides its state, so only ${who} the message`
 }
 
-/** Errors that only mean that there is nothing to show: the key is no room, the node has no rooms, or the caller may inspect but not see users. */
+/**
+ * Errors that only mean that there is nothing to show: the key is no room, the node has no rooms,
+ * or the caller may inspect but not see users.
+ */
 const NOT_SHOWN = [
   'CLASS_UNKNOWN',
   'KEY_INVALID',
@@ -330,10 +334,15 @@ const NOT_SHOWN = [
   'ADMIN_ONLY'
 ]
 
-/** A connection's info and presence are cut off after this many characters. `--json` has them whole. */
+/**
+ * A connection's info and presence are cut off after this many characters. `--json` has them whole.
+ */
 const VALUE_CHARACTERS = 60
 
-/** The clients that have joined an instance's room. Undefined if there are none to show. @throws CliError as `ask` */
+/**
+ * The clients that have joined an instance's room. Undefined if there are none to show.
+ * @throws CliError as `ask`
+ */
 async function connectionsOf(target: Target, key: string): Promise<ConnectionsPage | undefined> {
   const [, name = '', id = ''] = /^([^/]+)\/(.+)$/s.exec(key) ?? []
   if (!isClassName(name)) return undefined

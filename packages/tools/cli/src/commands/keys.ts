@@ -44,7 +44,8 @@ export function addKeys(program: Command, terminal: Terminal): void {
       const { after, all, json, ordered = false } = options
       const unread: string[] = []
       let [listed, isComplete] = [0, true]
-      // Nodes hold different always-writable objects, so all pages must come from one node. Any node lists the same ordered ones.
+      // Nodes hold different always-writable objects, so all pages must come from one node. Any
+      // node lists the same ordered ones.
       const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
       const pages = keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)
       for await (const page of withResumeHint(pages)) {

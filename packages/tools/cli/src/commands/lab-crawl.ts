@@ -1,5 +1,5 @@
-// halley lab crawl: maps a live DHT by asking each node for its routing table, starting from an address that the user gives. The crawler
-// itself is in packages/measuring/lab.
+// halley lab crawl: maps a live DHT by asking each node for its routing table, starting from an
+// address that the user gives. The crawler itself is in packages/measuring/lab.
 import { join } from 'node:path'
 import {
   CliError,

@@ -1,4 +1,5 @@
-// halley lab run --on network: gives the lab a running network, through the HTTP API of the nodes that the user has named.
+// halley lab run --on network: gives the lab a running network, through the HTTP API of the nodes
+// that the user has named.
 import {
   ask,
   asResult,

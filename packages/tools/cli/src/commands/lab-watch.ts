@@ -1,6 +1,7 @@
-// halley lab watch: measures churn in a running Halley network. It puts an object that probes nearby nodes and records how long they stay
-// online (examples/lifetimes), and collects its observations. These online periods (sessions) are written as a churn trace that experiments
-// can replay.
+// halley lab watch: measures churn in a running Halley network. It puts an object that probes
+// nearby nodes and records how long they stay online (examples/lifetimes), and collects its
+// observations. These online periods (sessions) are written as a churn trace that experiments can
+// replay.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import {
@@ -35,7 +36,10 @@ const MONITOR = fileURLToPath(
 )
 /** The object collects its replicas' observations after this many probes. */
 const PROBES_PER_COLLECTION = 6
-/** A gap of more intervals than this means that a probe has missed the node. Timers may be late by half an interval. */
+/**
+ * A gap of more intervals than this means that a probe has missed the node. Timers may be late by
+ * half an interval.
+ */
 const SLACK = 1.5
 const MEDIAN_NOTE =
   'A session counts from the first probe that saw it, even if it began long before. Short ones often fall between two probes, and are left out.'
@@ -64,7 +68,10 @@ export interface Session {
   /** Milliseconds since the first probe. */
   readonly from: number
   readonly to: number
-  /** The node had not left when the observation ended, or when nearer nodes hid it. `to` is when it was last seen. */
+  /**
+   * The node had not left when the observation ended, or when nearer nodes hid it. `to` is when it
+   * was last seen.
+   */
   readonly isUp: boolean
 }
 
@@ -122,7 +129,10 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
     })
 }
 
-/** What the object at the key has collected. Undefined if there is none. @throws CliError OBJECT_FOREIGN */
+/**
+ * What the object at the key has collected. Undefined if there is none.
+ * @throws CliError OBJECT_FOREIGN
+ */
 async function periodsAt(retries: Retries, key: string): Promise<PeriodsByNode | undefined> {
   const reply = await retries
     .askAtMostOnce({ method: 'GET', path: objectPath(key) })
@@ -146,7 +156,10 @@ async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
   return { key, everyMs, collectMs }
 }
 
-/** The filter `inSight` for an object, or undefined if it sees all nodes. In a large overlay, a node that joins near the key hides the farthest one. */
+/**
+ * The filter `inSight` for an object, or undefined if it sees all nodes. In a large overlay, a node
+ * that joins near the key hides the farthest one.
+ */
 async function sightOf(
   retries: Retries,
   key: string,
@@ -183,12 +196,16 @@ async function put(retries: Retries, key: string, value: Omit<Watcher, 'key'>): 
     .catch(unless('PRECONDITION_FAILED'))
 }
 
-/** Merges the observations of several objects. A node counts as online until the first probe that missed it. */
+/**
+ * Merges the observations of several objects. A node counts as online until the first probe that
+ * missed it.
+ */
 export function sessionsOf(seen: readonly Observations[]): Session[] {
   const all = seen.flatMap(({ periods, everyMs, inSight = (nodes) => nodes }) => {
     const latest = Math.max(...Object.values(periods).flat(2))
     const entries = Object.entries(periods)
-    // A node has left if a later probe missed it, although the nodes that were up then cannot have hidden it.
+    // A node has left if a later probe missed it, although the nodes that were up then cannot have
+    // hidden it.
     const hasLeft = (node: string, last: number): boolean => {
       const missedBy = last + SLACK * everyMs
       const others = entries.filter(([, its]) =>
@@ -204,11 +221,13 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
   const began = all[0]?.first ?? 0
   return [...Map.groupBy(all, ({ node }) => node).values()]
     .flatMap((periods) => {
-      // The periods in which different objects saw one node are joined, unless the node left between them.
+      // The periods in which different objects saw one node are joined, unless the node left
+      // between them.
       const joined: typeof periods = []
       for (const period of periods) {
         const before = joined.at(-1)
-        // An object that has not seen the node leave says nothing about the time after its last collection.
+        // An object that has not seen the node leave says nothing about the time after its last
+        // collection.
         if (
           before === undefined ||
           (!before.isUp && period.first > before.last + SLACK * before.everyMs)
@@ -229,8 +248,8 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
 }
 
 /**
- * The median length by Kaplan and Meier's estimator, in which a session that has not ended counts only as lasting at least that long.
- * Undefined if too few have ended.
+ * The median length by Kaplan and Meier's estimator, in which a session that has not ended counts
+ * only as lasting at least that long. Undefined if too few have ended.
  */
 export function medianOf(sessions: readonly Session[]): number | undefined {
   const lengths = new Survival()

@@ -1,4 +1,5 @@
-// halley lab: runs experiments with distributed hash tables, and works with their results. The lab is loaded only here.
+// halley lab: runs experiments with distributed hash tables, and works with their results. The lab
+// is loaded only here.
 import { stat } from 'node:fs/promises'
 import { basename, extname, join } from 'node:path'
 import {
@@ -284,7 +285,8 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
       'INTERRUPTED',
       `the measurement is incomplete; ${folder} has the results so far. The same command moves them to ${join(folder, 'interrupted')}, and ${isOpen ? 'continues the run' : 'measures the unfinished runs from their start'}`
     )
-  // The command fails if a mean is out of bounds, also where the seeds leave the expectation undecided.
+  // The command fails if a mean is out of bounds, also where the seeds leave the expectation
+  // undecided.
   const misses = verdicts.filter(
     ({ found, expectation: { low, high } }) =>
       found === undefined || found.mean < low || found.mean > high

@@ -1,8 +1,11 @@
-// halley leave: permanently removes a node from the ring, the explicit membership list of a cluster with ring placement (docs/operate/layout.md).
+// halley leave: permanently removes a node from the ring, the explicit membership list of a cluster
+// with ring placement (docs/operate/layout.md).
 //
-//   halley leave --self   the addressed node hands its copies to the nodes that take over its keys, and then stops
+//   halley leave --self   the addressed node hands its copies to the nodes that take over its keys,
+//                         and then stops
 //   halley leave ID       removes another member, which will never come back
-//   halley leave          like --self, but after a warning: a script may have run `halley leave $ID` with an empty variable
+//   halley leave          like --self, but after a warning: a script may have run
+//                         `halley leave $ID` with an empty variable
 import { setTimeout } from 'node:timers/promises'
 import {
   ask,
@@ -78,7 +81,10 @@ export async function leave(
   else terminal.out(`${id} has left the ring`)
 }
 
-/** Confirms that the node should leave although the command names no member. At a terminal, the user is asked. */
+/**
+ * Confirms that the node should leave although the command names no member. At a terminal, the user
+ * is asked.
+ */
 async function isConfirmed(
   target: Target,
   terminal: Terminal,
@@ -100,7 +106,9 @@ async function isConfirmed(
   return true
 }
 
-/** Prints the progress until the node has left. The node keeps answering for two seconds after that. */
+/**
+ * Prints the progress until the node has left. The node keeps answering for two seconds after that.
+ */
 async function untilGone(
   id: string,
   target: Target,

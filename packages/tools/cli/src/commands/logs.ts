@@ -1,5 +1,6 @@
-// halley logs CLASS: prints what the instances of a class logged at all nodes. halley logs KEY: the same for an object, at the given nodes.
-// With --follow, both continue with what is logged from then on.
+// halley logs CLASS: prints what the instances of a class logged at all nodes. halley logs KEY: the
+// same for an object, at the given nodes. With --follow, both continue with what is logged from
+// then on.
 
 import { setTimeout } from 'node:timers/promises'
 import {
@@ -81,7 +82,8 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
     return lines.flat().length
   }
   const kept = await ofClass.read()
-  // The key is read as an object's too, because an object may have the name of a class. But an instance's lines are in the log of its class.
+  // The key is read as an object's too, because an object may have the name of a class. But an
+  // instance's lines are in the log of its class.
   const objectLogs = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
   const onFailure = (error: CliError) => terminal.err(explain(error, json))
   const failures: CliError[] = []
@@ -108,7 +110,10 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   }
 }
 
-/** The failures that an inspection shows and these lines do not. A timer or a merge may have run at a node that was not asked. */
+/**
+ * The failures that an inspection shows and these lines do not. A timer or a merge may have run at
+ * a node that was not asked.
+ */
 async function failuresKept(
   target: Target,
   path: string,
@@ -147,7 +152,10 @@ const NO_CLASS = new Set(['CLASS_UNKNOWN', 'RIGHT_MISSING', 'KEY_INVALID'])
 /** Pages of one read. A class may log faster than its lines are read. */
 const PAGES = 100
 
-/** The log of a class or an instance at all nodes, if the key names one. Each read returns the lines since the one before. */
+/**
+ * The log of a class or an instance at all nodes, if the key names one. Each read returns the lines
+ * since the one before.
+ */
 class ClassLog {
   /** Whether the key names the class, and not one instance. */
   readonly isWhole: boolean
@@ -218,8 +226,9 @@ class ClassLog {
 }
 
 /**
- * Returns a reader of an object's log at one node. Each read returns the lines since the one before, and none if the node does not answer,
- * since it may be back later. `onFailure` is called once for each outage.
+ * Returns a reader of an object's log at one node. Each read returns the lines since the one
+ * before, and none if the node does not answer, since it may be back later. `onFailure` is called
+ * once for each outage.
  */
 function nodeLog(target: Target, path: string, silenceMs: number | undefined) {
   let after = 0

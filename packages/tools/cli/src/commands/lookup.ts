@@ -1,4 +1,5 @@
-// halley lookup KEY: lists the nodes that are responsible for a key, whether or not there is an object.
+// halley lookup KEY: lists the nodes that are responsible for a key, whether or not there is an
+// object.
 
 import {
   type Command,

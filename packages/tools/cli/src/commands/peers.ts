@@ -27,7 +27,10 @@ function show({ peers }: { readonly peers: readonly PeerView[] }): string {
   )
 }
 
-/** A node that listens on all interfaces lists its loopback addresses first, which do not tell where it is. */
+/**
+ * A node that listens on all interfaces lists its loopback addresses first, which do not tell where
+ * it is.
+ */
 function shownAddress(addresses: readonly string[]): string {
   return (
     addresses.find((address) => !/^\/ip[46]\/(127\.|::1\/)/.test(address)) ?? addresses[0] ?? ''

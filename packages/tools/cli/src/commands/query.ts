@@ -1,6 +1,8 @@
-// halley query CLASS FUNCTION [ARGUMENT…]: calls or watches a query function of a class, as its pages do.
+// halley query CLASS FUNCTION [ARGUMENT…]: calls or watches a query function of a class, as its
+// pages do.
 //
-// halley index CLASS [INDEX [VALUE…]]: for operators. It lists the indexes of a class, or reads one without running any code.
+// halley index CLASS [INDEX [VALUE…]]: for operators. It lists the indexes of a class, or reads one
+// without running any code.
 
 import type { IndexDefinition, IndexPage, IndexStatus } from '@halley/class-model'
 import {

@@ -1,6 +1,7 @@
-// halley recover: lets a cluster continue without nodes that are permanently lost. It revives the Raft groups that have lost their majority,
-// creates the groups if no node may do so automatically (`founded`), and frees the keys whose homes are missing. It can lose acknowledged
-// writes, so it first prints its plan.
+// halley recover: lets a cluster continue without nodes that are permanently lost. It revives the
+// Raft groups that have lost their majority, creates the groups if no node may do so automatically
+// (`founded`), and frees the keys whose homes are missing. It can lose acknowledged writes, so it
+// first prints its plan.
 
 import {
   CliError,

@@ -1,6 +1,7 @@
-// halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it lacks.
-// halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
-// halley repair --drop-set-aside: deletes the old copies that a node has set aside because no other replica confirms them.
+// halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it
+// lacks. halley repair --all: makes a node run anti-entropy now, comparing all its copies with
+// those of the other replicas. halley repair --drop-set-aside: deletes the old copies that a node
+// has set aside because no other replica confirms them.
 import { setTimeout } from 'node:timers/promises'
 import {
   ask,

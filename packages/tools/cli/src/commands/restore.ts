@@ -1,5 +1,5 @@
-// halley restore FOLDER [KEYS]: restores the objects of a backup, or those with the given keys, to a running network. To restore a whole
-// node, start it on its copy instead.
+// halley restore FOLDER [KEYS]: restores the objects of a backup, or those with the given keys, to
+// a running network. To restore a whole node, start it on its copy instead.
 import { statSync } from 'node:fs'
 import {
   CliError,
@@ -104,7 +104,8 @@ export function addRestore(program: Command, terminal: Terminal): void {
 }
 
 /**
- * Restores without --class. It checks everything, saves what it replaces, brings back the earlier code of classes, and stores the objects.
+ * Restores without --class. It checks everything, saves what it replaces, brings back the earlier
+ * code of classes, and stores the objects.
  */
 async function restore(
   command: Command,
@@ -118,7 +119,8 @@ async function restore(
   const contents = new Contents()
   await checkImport(contents.adding(readIntact(selection)), contents, retries, options)
   const classes = async () => (contents.hashes.size === 0 ? [] : deployedClasses(retries))
-  // These classes have got an onUpgrade since the backup, which would run on the restored instances. `earlier` is how the backup has them.
+  // These classes have got an onUpgrade since the backup, which would run on the restored
+  // instances. `earlier` is how the backup has them.
   const upgrading = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
   const earlier = upgrading.flatMap(({ name }) => contents.classNamed(name) ?? [])
   if (earlier.length < upgrading.length || (upgrading.length > 0 && options.ifAbsent)) {
@@ -131,7 +133,8 @@ async function restore(
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
   const warn = (text: string) => terminal.err(`halley: ${text}`)
   const addClasses = await prepareInstances(readIntact, selection, contents, retries, warn)
-  // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
+  // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has
+  // its save already, and --if-absent replaces nothing.
   const scope = { classes: [], code: upgrading, keys: contents.keys }
   const save = () => saveFirst('restore', scope, options, terminal)
   const saved = options.after === undefined && !options.ifAbsent ? await save() : undefined
@@ -152,7 +155,10 @@ async function restore(
   await review.finish()
 }
 
-/** The lines without the error for damaged objects, which comes after all others. Only the pass that stores the objects reports that error. */
+/**
+ * The lines without the error for damaged objects, which comes after all others. Only the pass that
+ * stores the objects reports that error.
+ */
 async function* untilDamage(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
   try {
     yield* lines
@@ -174,7 +180,10 @@ function readerOf(path: string): Read {
   return (selection) => readObjects(backup, selection, checkUnchanged)
 }
 
-/** @param checkUnchanged called before the copies are opened. While they are open, no backup replaces them */
+/**
+ * @param checkUnchanged called before the copies are opened. While they are open, no backup
+ *   replaces them
+ */
 async function* readObjects(
   { copies: folders, cut, needed }: Backup,
   { keys, ordered, prefix = '' }: Selection,

@@ -1,5 +1,5 @@
-// halley ring: for a cluster with ring placement (docs/operate/layout.md), lists the members, which of them are up as the queried node sees them, and
-// the fraction of the keys that each holds.
+// halley ring: for a cluster with ring placement (docs/operate/layout.md), lists the members, which
+// of them are up as the queried node sees them, and the fraction of the keys that each holds.
 
 import { type Command, columns, grouped, joinPresent, type Terminal } from '@halley/cli-kit'
 import type { MemberView, RingView } from 'halley'

@@ -1,5 +1,6 @@
-// halley rollback: returns to the previous release of the application, with its classes, workflows and page (docs/build/pages.md).
-// A class's `share` in a release is its canary: code that only some instances run.
+// halley rollback: returns to the previous release of the application, with its classes, workflows
+// and page (docs/build/pages.md). A class's `share` in a release is its canary: code that only some
+// instances run.
 
 import {
   type Command,

@@ -1,5 +1,6 @@
-// halley run …: starts, follows, signals, cancels and resumes the runs of workflows, lists them, shows one as a timeline, and replays one on
-// this machine (docs/build/runs.md). An error with the detail `method` comes from the workflow, and gives the exit code 3.
+// halley run …: starts, follows, signals, cancels and resumes the runs of workflows, lists them,
+// shows one as a timeline, and replays one on this machine (docs/build/runs.md). An error with the
+// detail `method` comes from the workflow, and gives the exit code 3.
 import { endingError, RUN_FILTERS, RUN_STATES } from '@halley/aso/run'
 import {
   askUntilAnswered,
@@ -144,7 +145,8 @@ async function follow(
   let shown: string | undefined
   const anyNode = { failover: failoverOf(node), ...options, node: node[0] as string }
   for await (const { value, error } of changesAt(runPath(name, id, 'watch'), options, terminal)) {
-    // A method may be just starting the run. This get waits a second for it, and throws if it does not appear.
+    // A method may be just starting the run. This get waits a second for it, and throws if it does
+    // not appear.
     if (error?.code === 'RUN_UNKNOWN') await getJson(anyNode, `${runPath(name, id)}?wait=1s`)
     if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')
       throw new CliError(error.code, error.message, { method: 'status' })
@@ -160,7 +162,10 @@ async function follow(
   }
 }
 
-/** Throws the error with which a run has ended. It is marked as a method's error, so the exit code is 3. */
+/**
+ * Throws the error with which a run has ended. It is marked as a method's error, so the exit code
+ * is 3.
+ */
 function throwIfFailed({ error, cleanupError }: RunStatus): void {
   if (error === undefined) return
   const { code, message, ...place } = endingError(error, cleanupError)
@@ -327,7 +332,9 @@ async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<
   else terminal.out(columns([['workflow', ...RUN_STATES], ...rows]))
 }
 
-/** The index sorts by state first, so the latest runs of all states come from one query for each. */
+/**
+ * The index sorts by state first, so the latest runs of all states come from one query for each.
+ */
 async function latestOf(name: string, limit: number, retries: Retries): Promise<RunsPage['runs']> {
   // A run whose state changes meanwhile may be found twice.
   const byId = new Map<string, ListedRun>()

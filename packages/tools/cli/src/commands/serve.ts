@@ -1,4 +1,5 @@
-// halley serve NAME: runs one of the applications of packages/applications/servers on a node that has all options of `halley start`.
+// halley serve NAME: runs one of the applications of packages/applications/servers on a node that
+// has all options of `halley start`.
 import { lookup } from 'node:dns/promises'
 import { parseArgs } from 'node:util'
 import {

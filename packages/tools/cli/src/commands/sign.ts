@@ -1,6 +1,6 @@
 // halley keygen FILE: generates a signing key.
-// halley sign FILE: signs the code of an object as an operator, so that the object may address other keys. With --text it signs a text
-// instead, which an object can check with comet.verify.
+// halley sign FILE: signs the code of an object as an operator, so that the object may address
+// other keys. With --text it signs a text instead, which an object can check with comet.verify.
 import { writeFile } from 'node:fs/promises'
 import {
   type Command,

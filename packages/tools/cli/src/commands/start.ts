@@ -1,4 +1,5 @@
-// halley start: runs a node in the foreground. This module defines and checks its flags; node/process.ts runs it.
+// halley start: runs a node in the foreground. This module defines and checks its flags;
+// node/process.ts runs it.
 import { join } from 'node:path'
 import {
   asTyped,
@@ -47,7 +48,10 @@ import { chooseDataFolder } from '../node/data-folder.ts'
 import { LOG_FORMATS, type LogFormat } from '../node/log-line.ts'
 import type { HostedApplication } from '../node/process.ts'
 
-/** The flags of the process and of its HTTP interface. The node's own flags come from the option tables in `@halley/model`. */
+/**
+ * The flags of the process and of its HTTP interface. The node's own flags come from the option
+ * tables in `@halley/model`.
+ */
 export interface StartCommand extends Partial<Quorum>, BittorrentArguments {
   readonly data: string
   readonly http: HostPort
@@ -82,7 +86,10 @@ interface Retention {
 
 const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
 
-/** The headings of `halley start --help`, each with the flags that it lists. A name also stands for the flags that begin with it and a hyphen. */
+/**
+ * The headings of `halley start --help`, each with the flags that it lists. A name also stands for
+ * the flags that begin with it and a hyphen.
+ */
 const FLAG_GROUPS = {
   Node: 'config data workers log json drain',
   Network: 'listen announce bootstrap cluster mdns upnp relay visitor leave-on-stop',
@@ -226,7 +233,10 @@ export function withStartFlags(command: Command): Command {
 const { jwtKeys, jwtIssuer, jwtAudience } = NODE_OPTIONS
 export const SIGN_IN_OPTIONS = { jwtKeys, jwtIssuer, jwtAudience }
 
-/** Adds the node's flags that concern a web page: its origin, and the identity provider of its users. */
+/**
+ * Adds the node's flags that concern a web page: its origin, and the identity provider of its
+ * users.
+ */
 export function withPageFlags(command: Command): Command {
   return command.addOption(originOption()).withFlags(SIGN_IN_OPTIONS)
 }
@@ -305,7 +315,8 @@ function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand
     keepMs,
     // A retention that the operator has chosen holds whatever it costs.
     ...(backupKeep === undefined && { yieldsTo: data }),
-    // If `3m` was meant as months, older backups must stay. A schedule that really ran with these minutes has left none that old.
+    // If `3m` was meant as months, older backups must stay. A schedule that really ran with these
+    // minutes has left none that old.
     ...(backupKeep?.bareMinutes !== undefined && { sparedBefore: wallMs() - keepMs - 2 * everyMs })
   }
 }
@@ -329,7 +340,9 @@ function warningsOf({ backupEvery = BACKUP_EVERY_MS, backupKeep, tokens }: Start
   ].filter((warning) => warning !== false)
 }
 
-/** Mistakes in flags and variables, with which the node could run without its secret or its tokens. */
+/**
+ * Mistakes in flags and variables, with which the node could run without its secret or its tokens.
+ */
 function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknown = {}): string[] {
   // The variables that the destinations name are no mistakes.
   const named = JSON.stringify(webhooks)
@@ -344,7 +357,8 @@ function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknow
 }
 
 /**
- * In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first.
+ * In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of
+ * the first.
  */
 function swallowedFlags(command: Command): string[] {
   return command.options.flatMap((flag) => {

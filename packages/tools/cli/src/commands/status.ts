@@ -1,4 +1,5 @@
-// halley status: shows the state of a node, and its counters that are not 0. Counters that indicate problems come first.
+// halley status: shows the state of a node, and its counters that are not 0. Counters that indicate
+// problems come first.
 
 import {
   aligned,
@@ -84,8 +85,8 @@ function refusedClients({ refused, allowed }: NonNullable<Status['http']>): stri
 }
 
 /**
- * Shows which versions of Halley the nodes run. Protocol levels (`forms`) are compared too, because an unreleased build may support more
- * than the release with the same version.
+ * Shows which versions of Halley the nodes run. Protocol levels (`forms`) are compared too, because
+ * an unreleased build may support more than the release with the same version.
  */
 function showPrograms({ version, forms, others }: ProgramsView): Row[] {
   if (others.every((other) => other.version === version && other.forms === forms))

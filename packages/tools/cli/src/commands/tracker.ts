@@ -1,4 +1,5 @@
-// halley tracker …: shows the swarms of the network's BitTorrent trackers, and changes their settings, code, lists of torrents and keys.
+// halley tracker …: shows the swarms of the network's BitTorrent trackers, and changes their
+// settings, code, lists of torrents and keys.
 import type { FeedPage, KeyView, Overview, Settings } from '@halley/bittorrent'
 import {
   aligned,
@@ -27,7 +28,10 @@ import { itemsOf, PAGE, request } from '../tracker/requests.ts'
 import { readTorrents, TORRENTS } from '../tracker/torrents.ts'
 import { addAnnouncements, addPeers, addSwarms } from '../tracker/views.ts'
 
-/** The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes, and longer on a slow network. */
+/**
+ * The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes,
+ * and longer on a slow network.
+ */
 const STORING_MS = 600_000
 /** A node has this long to say whether it runs a tracker. */
 const ASKING_MS = 5_000
@@ -49,7 +53,10 @@ export function addTracker(program: Command, terminal: Terminal): void {
   parent.examples('halley tracker status', 'halley tracker deny --file blacklist.txt')
 }
 
-/** The first of the other nodes that runs a tracker, if `first` says that it runs none. Otherwise `first`, whose error the command then reports. */
+/**
+ * The first of the other nodes that runs a tracker, if `first` says that it runs none. Otherwise
+ * `first`, whose error the command then reports.
+ */
 async function trackerAmong(first: Target, others: readonly Target[]): Promise<Target> {
   const isRunning = async (target: Target): Promise<boolean | undefined> => {
     const asked = ask<{ running: boolean }>(target, {
@@ -215,7 +222,8 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
         terminal.err(`halley: skipped ${plural(skipped.lines, 'invalid line')}`)
       for (const why of skipped.files) terminal.err(`halley: skipped a file: ${why}`)
       const text = hashes.toString('hex').replace(/.{40}/g, '$&\n')
-      // A failed download or export must not pass for a takedown, lift every takedown, or end every swarm.
+      // A failed download or export must not pass for a takedown, lift every takedown, or end every
+      // swarm.
       const isAllInvalid = skipped.lines + skipped.files.length > 0
       if (text === '' && (isAllInvalid || !(replace && options.allowEmpty))) {
         const inputs = [...torrents, ...(file === undefined ? [] : [inputName(file)])]

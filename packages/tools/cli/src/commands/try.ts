@@ -1,5 +1,5 @@
-// halley try FILE: runs a method of a class or a handler of an object in this process, without a network. With --watch it runs again each
-// time the file is saved.
+// halley try FILE: runs a method of a class or a handler of an object in this process, without a
+// network. With --watch it runs again each time the file is saved.
 import { basename } from 'node:path'
 import {
   aligned,

@@ -1,5 +1,6 @@
-// halley undo [SAVE]: takes back a deploy, a removal, an import or a restore. Each of these first writes a save, a file with the objects and
-// code that it replaces, and this command restores that (packages/tools/exports/src/undo).
+// halley undo [SAVE]: takes back a deploy, a removal, an import or a restore. Each of these first
+// writes a save, a file with the objects and code that it replaces, and this command restores that
+// (packages/tools/exports/src/undo).
 
 import { CliError, type Command, columns, grouped, Retries, type Terminal } from '@halley/cli-kit'
 import {

@@ -1,5 +1,5 @@
-// halley watch KEY: prints the state of an object, and each later one. If its node restarts or hangs, the command connects again, to the
-// next node if several are named.
+// halley watch KEY: prints the state of an object, and each later one. If its node restarts or
+// hangs, the command connects again, to the next node if several are named.
 import { setTimeout } from 'node:timers/promises'
 import {
   CliError,
@@ -83,8 +83,9 @@ export async function watch(
 }
 
 /**
- * The events of a stream, which continues at the next node if one is lost. It gives up on a permanent error, or if no node has answered in
- * the first round, which suggests wrong addresses. It warns once for each outage.
+ * The events of a stream, which continues at the next node if one is lost. It gives up on a
+ * permanent error, or if no node has answered in the first round, which suggests wrong addresses.
+ * It warns once for each outage.
  */
 export async function* changesAt(
   path: string,
@@ -94,7 +95,8 @@ export async function* changesAt(
   const nodes = failover?.nodes ?? nodesOf(named)
   // The id of the last state, which the next node then does not send again.
   let lastEvent: string | undefined
-  // Whether any address has proved right: by an event, or by an error that a wrong address would not cause.
+  // Whether any address has proved right: by an event, or by an error that a wrong address would
+  // not cause.
   let hasAnswered = false
   let hasWarned = false
   let timeouts = 0
@@ -114,7 +116,8 @@ export async function* changesAt(
         const change: Change = JSON.parse(data)
         yield change
         if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
-        // Another node may be on the majority side of a partition. It has to send the state even if that is unchanged, to clear the error.
+        // Another node may be on the majority side of a partition. It has to send the state even if
+        // that is unchanged, to clear the error.
         lastEvent = undefined
         break
       }
@@ -139,7 +142,10 @@ interface ServerEvent {
   readonly data?: string
 }
 
-/** Server-sent events, as the gateway writes them: each field in one line. A heartbeat is an event without fields. */
+/**
+ * Server-sent events, as the gateway writes them: each field in one line. A heartbeat is an event
+ * without fields.
+ */
 async function* events(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
   let event: Record<string, string> = {}
   try {

@@ -2,7 +2,8 @@
 //
 //   halley put KEY         stores a value, creates an object with code, or updates one
 //   halley set KEY VALUE   stores a value that is typed as text or JSON, replacing any previous one
-//   halley delete KEY      deletes an object, if its onDelete handler permits that, or else for its creator
+//   halley delete KEY      deletes an object, if its onDelete handler permits that, or else for its
+//                          creator
 
 import {
   aligned,
@@ -155,7 +156,10 @@ export function addPut(program: Command, terminal: Terminal): void {
     })
 }
 
-/** Prints the warnings about the code, or returns them for `--json`. @param answered those of the node */
+/**
+ * Prints the warnings about the code, or returns them for `--json`.
+ * @param answered those of the node
+ */
 async function warningsOfPut(
   code: string | undefined,
   answered: unknown,
@@ -185,7 +189,10 @@ export function handToOption(): Option {
   return new Option('--hand-to <key>', text).argParser(heirArgument)
 }
 
-/** A key that is named on the command line implies `--owned`. That of the project or the environment does not. */
+/**
+ * A key that is named on the command line implies `--owned`. That of the project or the environment
+ * does not.
+ */
 export function implyOwned(command: Command): void {
   if (command.getOptionValueSource('ownerKey') === 'cli') command.setOptionValue('owned', true)
 }
@@ -321,7 +328,8 @@ export function addSet(program: Command, terminal: Terminal): void {
 
 function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Value {
   if (text) return typed
-  // Windows removes the double quotes from JSON, so this is rarely a text that somebody wants to store.
+  // Windows removes the double quotes from JSON, so this is rarely a text that somebody wants to
+  // store.
   const advice =
     'write each double quote as \\" if the shell removes them, or store it as text with --text'
   const refuse = (reason: string) =>

@@ -1,5 +1,6 @@
-// Starts one node of `halley demo`: `halley start` in its own process. The node cannot outlive the demo, because it stops when its standard
-// input, which the demo holds open, is closed (packages/tools/cli-kit/src/stop-request.ts).
+// Starts one node of `halley demo`: `halley start` in its own process. The node cannot outlive the
+// demo, because it stops when its standard input, which the demo holds open, is closed
+// (packages/tools/cli-kit/src/stop-request.ts).
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -31,7 +32,8 @@ const STOP_MS = 5_000
 
 /** @throws CliError CHILD_FAILED with the error of the child */
 export async function startChild(name: string, args: readonly string[]): Promise<Child> {
-  // `detached` gives the child its own session. So a Ctrl-C only reaches the demo, which then stops its nodes in order.
+  // `detached` gives the child its own session. So a Ctrl-C only reaches the demo, which then stops
+  // its nodes in order.
   const child = spawn(process.execPath, [LAUNCHER, 'start', '--lifeline', '--json', ...args], {
     detached: true
   })
@@ -39,7 +41,8 @@ export async function startChild(name: string, args: readonly string[]): Promise
     child.once('exit', () => resolve())
     child.once('error', () => resolve())
   })
-  // When a child dies, its end of the lifeline breaks. That error is ignored, since `gone` reports it.
+  // When a child dies, its end of the lifeline breaks. That error is ignored, since `gone` reports
+  // it.
   child.stdin.on('error', () => {})
   const { id, addresses, http } = await started(name, child)
   const kill = (): Promise<void> => {

@@ -1,4 +1,5 @@
-// Starts the network of the demo: nodes on loopback, each with its own process and folder. `stop` removes all of it.
+// Starts the network of the demo: nodes on loopback, each with its own process and folder. `stop`
+// removes all of it.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,7 +8,10 @@ import { type Child, startChild } from './child.ts'
 
 export interface Cluster {
   readonly children: readonly Child[]
-  /** Starts a node that has ended again, on its folder. It gets new ports, because another program may have taken the old ones. */
+  /**
+   * Starts a node that has ended again, on its folder. It gets new ports, because another program
+   * may have taken the old ones.
+   */
   restart(ended: Child): Promise<Child>
   /** Stops every node that still runs, and removes the folder. */
   stop(): Promise<void>

@@ -1,4 +1,5 @@
-// The object with a timer in `halley demo`: the README's message, which deletes itself after it has been read.
+// The object with a timer in `halley demo`: the README's message, which deletes itself after it has
+// been read.
 import { unless } from '@halley/cli-kit'
 import type { Child } from './child.ts'
 import type { Narrator } from './narrator.ts'

@@ -1,5 +1,6 @@
-// The object of `halley demo` that watches its own replicas. Unlike examples/replica-monitor it also checks them on a get, so the demo need
-// not wait for a tick: ticks every second would use up the object's allowance of operations.
+// The object of `halley demo` that watches its own replicas. Unlike examples/replica-monitor it
+// also checks them on a get, so the demo need not wait for a tick: ticks every second would use up
+// the object's allowance of operations.
 import { type Child, nameOf } from './child.ts'
 import type { Narrator } from './narrator.ts'
 import { create, get, inspect, lookUp, waitFor } from './requests.ts'
@@ -20,7 +21,10 @@ const CODE = `export default {
   onMerge() { return this }
 }`
 
-/** @param victim the id of the node that will be killed @returns a key of which that node is a home */
+/**
+ * @param victim the id of the node that will be killed
+ * @returns a key of which that node is a home
+ */
 export async function putMonitor(node: Child, victim: string, narrator: Narrator): Promise<string> {
   let number = 1
   while (!(await lookUp(node, `monitor-${number}`)).slice(0, HOMES).includes(victim)) number++

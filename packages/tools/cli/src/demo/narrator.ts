@@ -1,4 +1,5 @@
-// Prints the output of the demo: text for people, or with --json one JSON object per line for programs.
+// Prints the output of the demo: text for people, or with --json one JSON object per line for
+// programs.
 
 import { columns, type Terminal } from '@halley/cli-kit'
 

@@ -1,4 +1,5 @@
-// The last step of `halley demo`: the killed node returns and catches up, so that the user is left with a healthy network.
+// The last step of `halley demo`: the killed node returns and catches up, so that the user is left
+// with a healthy network.
 import type { HealthView } from 'halley'
 import type { Child } from './child.ts'
 import type { Cluster } from './cluster.ts'

@@ -1,5 +1,6 @@
-// The requests of `halley demo`. On a busy machine a node may miss a deadline or a quorum, so each request is retried after any
-// transient error. Other commands are more careful, but no object of the demo is harmed by a repeated request.
+// The requests of `halley demo`. On a busy machine a node may miss a deadline or a quorum, so each
+// request is retried after any transient error. Other commands are more careful, but no object of
+// the demo is harmed by a repeated request.
 
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
@@ -28,7 +29,8 @@ const WAIT_MS = 20_000
 /** @throws CliError as `ask`, if the error is permanent or has lasted a minute */
 export async function request({ http }: Node, apiRequest: ApiRequest): Promise<Reply['body']> {
   const [id, startMs] = [randomUUID(), steadyMs()]
-  // With one id, an ordered request takes effect once. Any other gets a new id, since its coordinator may refuse a retry for good.
+  // With one id, an ordered request takes effect once. Any other gets a new id, since its
+  // coordinator may refuse a retry for good.
   const isOrdered = apiRequest.path.startsWith('/v1/ordered/')
   for (let elapsedMs = 0; ; elapsedMs = Math.ceil(steadyMs() - startMs)) {
     try {

@@ -1,6 +1,6 @@
-// The part of `halley demo` about a network partition: what always-writable and ordered objects do on each side. Processes on one machine
-// cannot be partitioned without privileges, so this part runs in the simulated network of `halley-dht/testing`, with the same node logic
-// and sandbox.
+// The part of `halley demo` about a network partition: what always-writable and ordered objects do
+// on each side. Processes on one machine cannot be partitioned without privileges, so this part
+// runs in the simulated network of `halley-dht/testing`, with the same node logic and sandbox.
 import type { TestNetwork, TestNode } from '@halley/testing'
 import type { HalleyError } from 'halley'
 import type { Narrator } from './narrator.ts'

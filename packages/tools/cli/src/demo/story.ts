@@ -1,5 +1,5 @@
-// The steps of `halley demo`. They show three active objects, that an object runs where it is stored and survives the loss of a node, and
-// how always-writable and ordered objects differ.
+// The steps of `halley demo`. They show three active objects, that an object runs where it is
+// stored and survives the loss of a node, and how always-writable and ordered objects differ.
 import { fileURLToPath } from 'node:url'
 import { objectPath, readText } from '@halley/cli-kit'
 import type { Usage } from '@halley/model'
@@ -64,8 +64,9 @@ export async function tellStory(cluster: Cluster, narrator: Narrator): Promise<v
 
 const CONNECT_MS = 5_000
 
-// Waits until every node finds every other one, which takes a moment after the start. The demo continues after five seconds in any case,
-// because Halley also works while some nodes do not know each other yet.
+// Waits until every node finds every other one, which takes a moment after the start. The demo
+// continues after five seconds in any case, because Halley also works while some nodes do not know
+// each other yet.
 async function untilConnected(nodes: readonly Child[]): Promise<void> {
   await waitFor(async () => {
     const found = await Promise.all(nodes.map((node) => lookUp(node, KEY)))

@@ -1,4 +1,5 @@
-// The ordered (linearizable) object of `halley demo`: a ticket counter that hands out each number once, even after a node has died.
+// The ordered (linearizable) object of `halley demo`: a ticket counter that hands out each number
+// once, even after a node has died.
 import type { GroupView } from 'halley'
 import type { Child } from './child.ts'
 import type { Narrator } from './narrator.ts'

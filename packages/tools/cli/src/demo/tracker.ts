@@ -1,5 +1,6 @@
-// The proximity tracker of `halley demo`. On one machine all peers are equally near, so this part runs in the simulated network of
-// `halley-dht/testing`, whose links have delays. The nodes measure those themselves, as real ones do.
+// The proximity tracker of `halley demo`. On one machine all peers are equally near, so this part
+// runs in the simulated network of `halley-dht/testing`, whose links have delays. The nodes measure
+// those themselves, as real ones do.
 import type { Narrator } from './narrator.ts'
 
 /** A map on which the distance between two cities is their round-trip time in milliseconds. */

@@ -1,4 +1,5 @@
-// For `halley call --each`: turns each record of a file into a method call, from the id and the arguments that the user has typed:
+// For `halley call --each`: turns each record of a file into a method call, from the id and the
+// arguments that the user has typed:
 //
 //   id          'user-{email}'     each {field} is replaced
 //   arguments   none               the record is the only argument
@@ -35,7 +36,10 @@ export function fieldOf(argument: string): string | undefined {
   return match?.[0] === argument ? match[1] : undefined
 }
 
-/** @param warn is told what the file lacks or leaves in doubt. @throws CliError FILE_UNREADABLE, FILE_INVALID */
+/**
+ * @param warn is told what the file lacks or leaves in doubt.
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID
+ */
 export async function* readCalls(
   file: string,
   pattern: CallPattern,

@@ -1,6 +1,8 @@
-// Turns the rows of a CSV file into records, by the names in its header and the types of its columns.
+// Turns the rows of a CSV file into records, by the names in its header and the types of its
+// columns.
 //
-// A cell is text unless its column has a type. Guessing would turn the postcode 01234 into a number.
+// A cell is text unless its column has a type. Guessing would turn the postcode 01234 into a
+// number.
 import {
   booleanOf,
   CellError,
@@ -123,8 +125,9 @@ function firstLineOf(head: string, warn: Warn): Start {
 }
 
 /**
- * The names of the record's fields. If the header's letter case is not that of the command, the named columns
- * get the command's spelling, and the others JavaScript's: NAME and UnitPrice become name and unitPrice.
+ * The names of the record's fields. If the header's letter case is not that of the command, the
+ * named columns get the command's spelling, and the others JavaScript's: NAME and UnitPrice become
+ * name and unitPrice.
  */
 function namesOf({ line, cells }: Row, named: readonly string[], warn: Warn): readonly string[] {
   const header = cells.map((cell) => cell.trim())

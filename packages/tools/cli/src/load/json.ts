@@ -1,8 +1,12 @@
-// Splits JSON text into its records: objects that follow each other, as in JSON Lines, or the objects of an array. Only the ends of each
-// object are found here, so that an array need not fit into memory. The object itself is then parsed like any JSON.
+// Splits JSON text into its records: objects that follow each other, as in JSON Lines, or the
+// objects of an array. Only the ends of each object are found here, so that an array need not fit
+// into memory. The object itself is then parsed like any JSON.
 import { atLine, type FileRecord, jsonAt } from './record.ts'
 
-/** More than a call's arguments may take. Without it, a missing brace would draw the file into memory. */
+/**
+ * More than a call's arguments may take. Without it, a missing brace would draw the file into
+ * memory.
+ */
 const RECORD_CHARACTERS = 1_000_000
 
 /** @throws CliError FILE_INVALID */

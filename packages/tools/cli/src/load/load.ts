@@ -1,13 +1,16 @@
-// `halley call --each FILE`: loads instances in bulk, by calling a method once for each record of a file. The class's own code runs, so its
-// checks and indexes apply.
+// `halley call --each FILE`: loads instances in bulk, by calling a method once for each record of a
+// file. The class's own code runs, so its checks and indexes apply.
 //
 // 1. A regular file is read once without calling anything, so that a mistake in it changes nothing.
-// 2. Many calls are in flight, but those of one instance follow each other in the order of the file.
+// 2. Many calls are in flight, but those of one instance follow each other in the order of the
+//    file.
 // 3. A call that the class refuses is reported, and the load continues. Any other failure ends it.
-// 4. The same command may be repeated at any time: it makes only the calls that have had no effect yet (progress.ts).
+// 4. The same command may be repeated at any time: it makes only the calls that have had no effect
+//    yet (progress.ts).
 //
-// The progress file has a slot for each record. It is `new` if the call has had no effect, `sent` if it may have had one, and `done` after a success. A
-// `sent` call is retried with the id in its slot, so that the cluster answers from its receipt.
+// The progress file has a slot for each record. It is `new` if the call has had no effect, `sent`
+// if it may have had one, and `done` after a success. A `sent` call is retried with the id in its
+// slot, so that the cluster answers from its receipt.
 
 import {
   askUntilAnswered,
@@ -52,7 +55,10 @@ export interface LoadPlan extends CallPattern {
 /** Calls in flight. They share the log entries and disk syncs of the nodes. */
 const CONCURRENCY = 64
 
-/** If the class refuses the arguments of this many first records, the mistake is in the command, and the load ends. */
+/**
+ * If the class refuses the arguments of this many first records, the mistake is in the command, and
+ * the load ends.
+ */
 const FIRST_RECORDS = 10
 
 type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
@@ -87,8 +93,8 @@ export async function load(
 }
 
 /**
- * A short hash of the cluster, the class and the method, which names the progress file. So each of these has its own progress, and so has a
- * class that was removed and deployed again.
+ * A short hash of the cluster, the class and the method, which names the progress file. So each of
+ * these has its own progress, and so has a class that was removed and deployed again.
  */
 async function purposeOf({ name, method }: LoadPlan, retries: Retries): Promise<string> {
   const { audience } = await retries.get<{ audience?: string[] }>('/v1/hello')
@@ -162,7 +168,10 @@ class Load {
     return digestOf([this.#parts.purpose, id, args])
   }
 
-  /** Throws if a record differs from the one that an earlier load sent. Records are known by position, so an insertion would shift all later ones. */
+  /**
+   * Throws if a record differs from the one that an earlier load sent. Records are known by
+   * position, so an insertion would shift all later ones.
+   */
   #checkUnchanged(call: RecordCall): void {
     const { progress, options } = this.#parts
     const { state, digest } = progress.read(call.number)
@@ -200,7 +209,8 @@ class Load {
       await askUntilAnswered(options, request, { id: slot.id, sentAgoMs, retries })
     } catch (error) {
       if (!(error instanceof CliError)) throw error
-      // The cluster cannot tell whether the earlier attempt ran, and says so for every retry with its id. A repetition needs a new id.
+      // The cluster cannot tell whether the earlier attempt ran, and says so for every retry with
+      // its id. A repetition needs a new id.
       const isRepeated = isRetry && isRemembered(error) && options.repeatUnknown
       // An error that is not about this call says nothing about an earlier attempt at it.
       const isWithoutEffect = effectOf(error) === 'none' && !(isRetry && isOfAllRecords(error))

@@ -1,7 +1,9 @@
-// The progress file of `halley call --each` (load.ts). It records which calls have been made, so that a repeated load makes none of them twice.
+// The progress file of `halley call --each` (load.ts). It records which calls have been made, so
+// that a repeated load makes none of them twice.
 //
-// The file has a slot of fixed size for each record, so none has to be kept in memory. A call's id is on disk before the call is sent. If
-// the command dies before the answer, the next one repeats the call with that id, and the cluster answers from its receipt.
+// The file has a slot of fixed size for each record, so none has to be kept in memory. A call's id
+// is on disk before the call is sent. If the command dies before the answer, the next one repeats
+// the call with that id, and the cluster answers from its receipt.
 import { createHash, randomBytes } from 'node:crypto'
 import { readSync, writeSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
@@ -24,7 +26,10 @@ export interface Slot {
 const AT = { state: 0, sentAt: 1, digest: 7, id: 16 }
 const SLOT_BYTES = 32
 
-/** The file's first bytes, in place of slot 0. They identify a progress file, so that no other file is overwritten by mistake. */
+/**
+ * The file's first bytes, in place of slot 0. They identify a progress file, so that no other file
+ * is overwritten by mistake.
+ */
 const HEADER = Buffer.from('halley: progress of a load, v1'.padEnd(SLOT_BYTES, '\n'))
 
 export function digestOf(call: unknown): string {

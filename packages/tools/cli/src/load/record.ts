@@ -1,5 +1,5 @@
-// What the CSV and JSON readers of `halley call --each` have in common: a record, its types, and errors that
-// name its line.
+// What the CSV and JSON readers of `halley call --each` have in common: a record, its types, and
+// errors that name its line.
 import { CliError, exactJson } from '@halley/cli-kit'
 import { ModelError, type Value } from '@halley/model'
 

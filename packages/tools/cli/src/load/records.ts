@@ -1,5 +1,5 @@
-// Reads the records of a file for `halley call --each`: CSV, JSON Lines, or a JSON array. The file is
-// streamed, so it may have any size.
+// Reads the records of a file for `halley call --each`: CSV, JSON Lines, or a JSON array. The file
+// is streamed, so it may have any size.
 import {
   bytesOf,
   CliError,
@@ -18,7 +18,8 @@ import { atLine, type ColumnTypes, type FileRecord, type Text } from './record.t
 const HEAD_CHARACTERS = 65_536
 
 /**
- * @param fields the fields that the calls need. They distinguish the header of a CSV file from a title
+ * @param fields the fields that the calls need. They distinguish the header of a CSV file from a
+ *   title
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function* readRecords(

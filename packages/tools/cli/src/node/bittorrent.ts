@@ -1,4 +1,5 @@
-// The BitTorrent options of `halley start`. process.ts loads the code of the gateway only if one of them asks for it.
+// The BitTorrent options of `halley start`. process.ts loads the code of the gateway only if one of
+// them asks for it.
 import type { BittorrentOptions } from '@halley/bittorrent'
 import {
   type Command,
@@ -96,7 +97,10 @@ export function bittorrentFault(options: BittorrentArguments): string | undefine
   return undefined
 }
 
-/** @returns undefined without --bittorrent, --tracker and --pkarr @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID */
+/**
+ * @returns undefined without --bittorrent, --tracker and --pkarr
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID
+ */
 export async function bittorrentOptions(
   options: BittorrentArguments
 ): Promise<BittorrentOptions | undefined> {

@@ -1,7 +1,9 @@
-// Chooses the data folder of a node, and looks for the node's data in the other places where an operator may have left it.
+// Chooses the data folder of a node, and looks for the node's data in the other places where an
+// operator may have left it.
 //
-// A service and a container name their folder with --data, and the settings of `halley cluster init`, which are copied into that folder, name its
-// subfolder `data`. Both mean the same node, so it uses the one that has a database.
+// A service and a container name their folder with --data, and the settings of
+// `halley cluster init`, which are copied into that folder, name its subfolder `data`. Both mean
+// the same node, so it uses the one that has a database.
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { hasDatabase } from '../backup/folder.ts'
@@ -46,7 +48,8 @@ export function chooseDataFolder(names: DataNames): {
           warning: `${twice}. The node uses the second, which has its data. Name that one with --data`
         }
   }
-  // Two nodes rarely have folders like these, so the warning is repeated after the first start has created a database.
+  // Two nodes rarely have folders like these, so the warning is repeated after the first start has
+  // created a database.
   const parent = dirname(resolve(data))
   const twins = USUAL.includes(basename(data)) ? USUAL.map((name) => join(parent, name)) : []
   const adjacent = [parent, ...subfolders(data), ...twins]

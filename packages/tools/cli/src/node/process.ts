@@ -1,5 +1,6 @@
-// Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has checked its arguments. It is a separate
-// module because it loads the networking code, which other commands do not need.
+// Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has
+// checked its arguments. It is a separate module because it loads the networking code, which other
+// commands do not need.
 
 import { setTimeout } from 'node:timers/promises'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
@@ -47,7 +48,10 @@ export interface HostedApplication {
   ): Promise<{ readonly url: string; stop(): Promise<void> }>
 }
 
-/** How long a node keeps answering after it has left the ring, in milliseconds, so that `halley leave` sees the result. */
+/**
+ * How long a node keeps answering after it has left the ring, in milliseconds, so that
+ * `halley leave` sees the result.
+ */
 const LEFT_MS = 2_000
 const LEFT = 'this node has left the ring, and other nodes hold all its copies: stopping'
 
@@ -140,7 +144,8 @@ export async function runNode(
       await inTime(gateway.stop())
     }
   } finally {
-    // A node that leaves for good takes as long as its data needs, and gives up by itself when nothing moves.
+    // A node that leaves for good takes as long as its data needs, and gives up by itself when
+    // nothing moves.
     await (node.leaveOnStop
       ? running.stop()
       : inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS))
@@ -203,7 +208,10 @@ function announce(
 const IPV6_ADVICE =
   'this machine has only IPv6: add --listen /ip6/::/tcp/4001, or give --ipv6 to "halley cluster init"'
 
-/** Whether the node is meant to be reached from other machines, but only by IPv4, which this one lacks. */
+/**
+ * Whether the node is meant to be reached from other machines, but only by IPv4, which this one
+ * lacks.
+ */
 function listensInVain({ listen = [] }: NodeProcess): boolean {
   if (listen.length === 0 || !listen.every((address) => address.startsWith('/ip4/0.0.0.0/')))
     return false
@@ -236,7 +244,8 @@ function faultText(fault: unknown): string {
   return `a fault of the program: ${text.replace(/\s*\n\s*/g, ' ')}`
 }
 
-// Newcomers often start a single node and put something, which fails with the default quorum. A member of a cluster must keep its quorums.
+// Newcomers often start a single node and put something, which fails with the default quorum. A
+// member of a cluster must keep its quorums.
 function aloneAdvice(r: number, w: number, problems: readonly HealthProblem[]): string {
   const isFirst = problems.some(({ kind }) => kind === 'peers-unknown')
   const advice = isFirst

@@ -1,12 +1,15 @@
-// Warns if the data folder is on a network file system. LMDB must not be used there: machines that open the same file do not share its
-// memory map and its locks, which can damage the database.
+// Warns if the data folder is on a network file system. LMDB must not be used there: machines that
+// open the same file do not share its memory map and its locks, which can damage the database.
 //
-// Linux reports the type of a file system as a number. On Windows, the form of the path shows a network share. On macOS the type cannot be
-// found out, because Node does not report it.
+// Linux reports the type of a file system as a number. On Windows, the form of the path shows a
+// network share. On macOS the type cannot be found out, because Node does not report it.
 import { statfsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
-/** The f_type of statfs(2): from Linux's magic.h, or from the sources of file systems outside the kernel. */
+/**
+ * The f_type of statfs(2): from Linux's magic.h, or from the sources of file systems outside the
+ * kernel.
+ */
 const TYPES: ReadonlyMap<number, string> = new Map([
   [0x6969, 'NFS'],
   [0x517b, 'SMB'],
@@ -23,7 +26,10 @@ const TYPES: ReadonlyMap<number, string> = new Map([
   [0x19830326, 'BeeGFS']
 ])
 
-/** The warning, without a full stop; undefined for a local disk. @param typeOf throws if there is no such folder */
+/**
+ * The warning, without a full stop; undefined for a local disk.
+ * @param typeOf throws if there is no such folder
+ */
 export function remoteFolder(data: string, typeOf = fileSystemType): string | undefined {
   const folder = resolve(data)
   const type = /^\\\\[^?.]/.test(folder)
@@ -33,7 +39,10 @@ export function remoteFolder(data: string, typeOf = fileSystemType): string | un
   return `${data} is on a network file system (${type}), where the database can be damaged; use a local disk`
 }
 
-/** The type of the file system of the folder. If the folder does not exist yet, that of the nearest parent that does. */
+/**
+ * The type of the file system of the folder. If the folder does not exist yet, that of the nearest
+ * parent that does.
+ */
 function nearestType(folder: string, typeOf: (folder: string) => number): number {
   try {
     // On 32-bit systems the number is signed. `>>> 0` makes it unsigned.

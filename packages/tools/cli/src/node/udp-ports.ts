@@ -1,8 +1,12 @@
-// A node takes the UDP ports that have the numbers of its TCP ports, but can do without them. BitTorrent cannot, and starts later.
+// A node takes the UDP ports that have the numbers of its TCP ports, but can do without them.
+// BitTorrent cannot, and starts later.
 import { hostPortArgument } from '@halley/cli-kit'
 import { listenUdp } from 'halley/internal'
 
-/** Runs `start` while the UDP addresses (HOST:PORT) are taken. If one cannot be taken, its user reports that later. */
+/**
+ * Runs `start` while the UDP addresses (HOST:PORT) are taken. If one cannot be taken, its user
+ * reports that later.
+ */
 export async function reserving<T>(
   addresses: readonly string[],
   start: () => Promise<T>

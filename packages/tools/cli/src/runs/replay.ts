@@ -1,4 +1,5 @@
-// halley run replay: runs a workflow's code on this machine against the journal of a run, and says where the two differ.
+// halley run replay: runs a workflow's code on this machine against the journal of a run, and says
+// where the two differ.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Step } from '@halley/aso/run'
@@ -27,7 +28,10 @@ import { type Replayed, replayJournal } from '@halley/testing/trial'
 import type { JournalEntry } from 'halley'
 import { readJournal, type SavedRun } from './requests.ts'
 
-/** The largest file with a journal. It leaves room for a full journal, whose bodies take more bytes as JSON. */
+/**
+ * The largest file with a journal. It leaves room for a full journal, whose bodies take more bytes
+ * as JSON.
+ */
 const JOURNAL_FILE_BYTES = 256 * 1024 * 1024
 /** A little before the last time that a Date can show. */
 const LATEST_TIME_MS = 8e15

@@ -12,7 +12,9 @@ export interface ShownTimeline {
   readonly omitted: number
 }
 
-/** The longest text of a name and of a detail, so that a step fits into a line. `--json` has more. */
+/**
+ * The longest text of a name and of a detail, so that a step fits into a line. `--json` has more.
+ */
 const CELL_CHARACTERS = 70
 
 export function showTimeline(key: string, { status, items, omitted }: ShownTimeline): string {

@@ -111,7 +111,10 @@ export async function readTorrents(
   }
 }
 
-/** @returns whether the word names a torrent, and nothing else: in a file, a second hash would pass for a comment */
+/**
+ * @returns whether the word names a torrent, and nothing else: in a file, a second hash would pass
+ *   for a comment
+ */
 function addWord(list: HashList, word: string): boolean {
   const before = list.bytes.length
   if (/^(?:[\da-f]+|magnet:.*)$/i.test(word)) unlessInvalid(() => list.add(word))

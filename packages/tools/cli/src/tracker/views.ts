@@ -187,7 +187,10 @@ export function addAnnouncements(parent: Command, terminal: Terminal): Command {
     })
 }
 
-/** The info-hashes in hex, each once, and their files. @throws CliError FILE_UNREADABLE, FILE_INVALID */
+/**
+ * The info-hashes in hex, each once, and their files.
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID
+ */
 async function hashesOf(command: Command, torrents: readonly string[]) {
   const { hashes: bytes, paths } = await readTorrents(command, torrents)
   const hashes = bytes.toString('hex').match(/.{40}/g)

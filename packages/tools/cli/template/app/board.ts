@@ -1,4 +1,5 @@
-// A board of notes. Each id, such as "lobby", names an instance of its own. The fields are its state, and the public methods its interface.
+// A board of notes. Each id, such as "lobby", names an instance of its own. The fields are its
+// state, and the public methods its interface.
 import { comet, Refusal } from 'halley-dht/object'
 
 interface Note {

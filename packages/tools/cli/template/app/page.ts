@@ -1,4 +1,5 @@
-// The script of public/index.html. It imports only the type of the class: the code runs at the nodes.
+// The script of public/index.html. It imports only the type of the class: the code runs at the
+// nodes.
 import { type ClientOptions, createClient, createUser } from 'halley-dht/client'
 import type Board from './board.ts'
 

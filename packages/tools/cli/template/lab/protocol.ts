@@ -1,4 +1,5 @@
-// Kademlia with one rule changed: a full bucket gives up its slowest contact for a node that is clearly faster.
+// Kademlia with one rule changed: a full bucket gives up its slowest contact for a node that is
+// clearly faster.
 import { Kademlia, parameters } from 'halley-dht/lab'
 
 const { gain } = parameters({ gain: 0.2 })

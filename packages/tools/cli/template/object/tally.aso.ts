@@ -8,7 +8,10 @@ interface Tally {
   total(): number
 }
 
-/** The update that clients send: {"add": 2}. They can send anything, so it is checked before it is used. */
+/**
+ * The update that clients send: {"add": 2}. They can send anything, so it is checked before it is
+ * used.
+ */
 type Incoming = { add?: unknown } | null
 
 export default {

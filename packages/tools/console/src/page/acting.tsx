@@ -1,5 +1,6 @@
-// Lets the user of the web console act as any application user, by entering a name and claims. Handlers then see that user: in code trials,
-// in the Play section, and in gets, puts, deploys and deletes at the node.
+// Lets the user of the web console act as any application user, by entering a name and claims.
+// Handlers then see that user: in code trials, in the Play section, and in gets, puts, deploys and
+// deletes at the node.
 import { useState } from 'preact/hooks'
 import { Button, Field, Form, Submit } from './controls.tsx'
 import { Dialog } from './dialogs.tsx'

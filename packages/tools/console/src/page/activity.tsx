@@ -1,4 +1,5 @@
-// The part of a class's page in the console that shows its failures and the calls of its methods, summed over all nodes.
+// The part of a class's page in the console that shows its failures and the calls of its methods,
+// summed over all nodes.
 import type { ClassSummary, ClassView, FailureGroup, MethodSummary } from 'halley'
 import { linkTo, useRead } from './hooks.ts'
 import { keyIn } from './keys.ts'

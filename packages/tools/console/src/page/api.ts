@@ -1,10 +1,11 @@
-// The console's requests to the node that serves it. They use only the public HTTP API. An object's `name` is its key, with a mark in front if it
-// is ordered (keys.ts).
+// The console's requests to the node that serves it. They use only the public HTTP API. An object's
+// `name` is its key, with a mark in front if it is ordered (keys.ts).
 import { type Client, createClient } from '@halley/client'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered } from './keys.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: the reference of the HTTP API says what each route answers
+// biome-ignore lint/suspicious/noExplicitAny: the reference of the HTTP API says what each route
+// answers
 export type Json = any
 
 export interface Answer {
@@ -36,7 +37,10 @@ interface RequestParts {
   readonly timeoutMs?: number
 }
 
-/** The address of the node. The page's own address is this plus `/console`. A proxy may add a path in front. */
+/**
+ * The address of the node. The page's own address is this plus `/console`. A proxy may add a path
+ * in front.
+ */
 export const NODE = new URL('.', location.href).href.slice(0, -1)
 
 /** The token's key in sessionStorage. */
@@ -88,7 +92,10 @@ export async function ask(
   return { body, context: response.headers.get('halley-context') ?? undefined, at }
 }
 
-/** A connection to a machine that has lost power never fails by itself, and the page would not ask again. */
+/**
+ * A connection to a machine that has lost power never fails by itself, and the page would not ask
+ * again.
+ */
 export const READ_TIMEOUT_MS = 120_000
 
 /** The body of a GET. @throws ApiError */
@@ -103,7 +110,10 @@ function unreachable(): never {
   )
 }
 
-/** A key or an id as one segment of a path. @throws ApiError for `.` and `..`, which browsers resolve */
+/**
+ * A key or an id as one segment of a path.
+ * @throws ApiError for `.` and `..`, which browsers resolve
+ */
 export function segmentOf(key: string): string {
   if (key !== '.' && key !== '..') return encodeURIComponent(key)
   const message = `a browser cannot request the key "${key}"; use the halley command instead`
@@ -121,7 +131,8 @@ export function withPayload(path: string, payload: string): string {
 }
 
 /**
- * Turns what the user typed into JSON. Valid JSON is returned as it is, because parsing it would round large numbers. Other text becomes a string.
+ * Turns what the user typed into JSON. Valid JSON is returned as it is, because parsing it would
+ * round large numbers. Other text becomes a string.
  * @throws ApiError if it begins like JSON but is invalid
  */
 export function jsonOf(text: string): string {
@@ -140,7 +151,11 @@ export function jsonOf(text: string): string {
 /** What `exportOf` returns if the nodes of an open network do not show the object to this node. */
 export const WITHHELD = Symbol('withheld')
 
-/** The object's state and code, undefined if there is no object, or WITHHELD. It runs no handler, and creates no Raft groups. @throws ApiError */
+/**
+ * The object's state and code, undefined if there is no object, or WITHHELD. It runs no handler,
+ * and creates no Raft groups.
+ * @throws ApiError
+ */
 export async function exportOf(name: string): Promise<Json> {
   const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true&rows=false' : ''}`
   try {
@@ -159,11 +174,16 @@ const RIGHTS = ['none', 'monitor', 'read', 'write', 'operate']
 export interface Access {
   /** Undefined if the node requires a token, and has got none that it knows. */
   readonly right: string | undefined
-  /** Whether this address serves only objects. The address of `--http-admin` then serves the rest. */
+  /**
+   * Whether this address serves only objects. The address of `--http-admin` then serves the rest.
+   */
   readonly isPublic: boolean
 }
 
-/** Finds the token's right by listing keys. That needs the highest right, and its error names the right that the token has. */
+/**
+ * Finds the token's right by listing keys. That needs the highest right, and its error names the
+ * right that the token has.
+ */
 export async function findAccess(): Promise<Access> {
   const refusal = await refusalOf(
     '/v1/keys?limit=1',
@@ -177,11 +197,15 @@ export async function findAccess(): Promise<Access> {
   const { right } = refusal.details
   // A token that can only call classes may not even list them.
   if (!RIGHTS.includes(right)) return { right: 'none', isPublic: false }
-  // The node checks the right before the address, so only the status, which needs just `monitor`, shows whether the address is public.
+  // The node checks the right before the address, so only the status, which needs just `monitor`,
+  // shows whether the address is public.
   return { right, isPublic: (await refusalOf('/v1/status', 'ADMIN_ONLY')) !== undefined }
 }
 
-/** The error of a GET, or undefined if it succeeds. @throws ApiError with any other code than these */
+/**
+ * The error of a GET, or undefined if it succeeds.
+ * @throws ApiError with any other code than these
+ */
 function refusalOf(path: string, ...codes: readonly string[]): Promise<ApiError | undefined> {
   return read(path).then(
     () => undefined,

@@ -1,5 +1,6 @@
-// The console's page for one class: the progress of its rollout, its methods and its instances. A rollout moves instances to a new version
-// of the class; the background job that visits them all is the sweep.
+// The console's page for one class: the progress of its rollout, its methods and its instances. A
+// rollout moves instances to a new version of the class; the background job that visits them all is
+// the sweep.
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { Activity, linkToInstance } from './activity.tsx'
@@ -124,7 +125,10 @@ function WorkflowPage(props: Props) {
 
 const RECOUNT_MS = 3_000
 
-/** Counting reads every instance. So it is repeated only during a sweep, when the class has changed, or on request. */
+/**
+ * Counting reads every instance. So it is repeated only during a sweep, when the class has changed,
+ * or on request.
+ */
 function Rollout({ view }: { readonly view: ClassView }) {
   const { previous, error, reload } = useLoaded(
     () => read<ClassStatus>(`/v1/classes/${view.name}`),
@@ -202,7 +206,10 @@ function Progress({ status }: { readonly status: ClassStatus }) {
   )
 }
 
-/** Says that instances may be missing, because nodes have not answered or an open network hides them. */
+/**
+ * Says that instances may be missing, because nodes have not answered or an open network hides
+ * them.
+ */
 function Silent({ silent, isPartial }: Pick<InstancesPage, 'silent' | 'isPartial'>) {
   if (isPartial) return <PartialView lacks="all instances" />
   if (silent.length === 0) return null
@@ -290,7 +297,8 @@ function InstanceList({
   if (value === undefined) return <Loading error={error} kind="quiet" />
   const { instances, next } = value
   const sorted = instances.toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }))
-  // "More" first uncovers the rest of this page. The click after that appends the next page, as a list of its own.
+  // "More" first uncovers the rest of this page. The click after that appends the next page, as a
+  // list of its own.
   const isNextShown = next !== undefined && max >= instances.length + LISTED
   return (
     <>

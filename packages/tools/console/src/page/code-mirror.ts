@@ -1,6 +1,8 @@
-// An editor for the code of objects: CodeMirror with JavaScript, and completions for the handler API.
+// An editor for the code of objects: CodeMirror with JavaScript, and completions for the handler
+// API.
 //
-// It lives in a shadow tree, where it can style itself without a `<style>` element, which the Content Security Policy forbids.
+// It lives in a shadow tree, where it can style itself without a `<style>` element, which the
+// Content Security Policy forbids.
 import { autocompletion, type Completion, type CompletionContext } from '@codemirror/autocomplete'
 import { javascript } from '@codemirror/lang-javascript'
 import { HighlightStyle, syntaxHighlighting } from '@codemirror/language'

@@ -1,7 +1,8 @@
-// The console's Code section: an editor for an object's code, a sandbox in which to try its events, and the deploy button.
+// The console's Code section: an editor for an object's code, a sandbox in which to try its events,
+// and the deploy button.
 //
-// A trial runs one event in the browser, on an object that exists only in this page. Each event starts from the state that the previous one
-// left.
+// A trial runs one event in the browser, on an object that exists only in this page. Each event
+// starts from the state that the previous one left.
 import type { ComponentChildren } from 'preact'
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../worker/messages.ts'
@@ -35,7 +36,10 @@ import { WorkerClient } from './worker-client.ts'
 /** Runs events in a web worker of this page (worker/trials.ts). */
 const sandbox = new WorkerClient<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
 
-/** The node's limits. Empty if its status is not available, as at an address that serves only objects; trials then use the defaults. */
+/**
+ * The node's limits. Empty if its status is not available, as at an address that serves only
+ * objects; trials then use the defaults.
+ */
 let nodeLimits: Promise<Pick<TrialRequest, 'limits' | 'deployedLimits'>> | undefined
 
 async function runTrial(
@@ -50,7 +54,10 @@ async function runTrial(
   return sandbox.ask({ code, event, values, ...(await nodeLimits) })
 }
 
-/** For each event: its handler, its input (the trial's property, and its label), and what happens without the handler. */
+/**
+ * For each event: its handler, its input (the trial's property, and its label), and what happens
+ * without the handler.
+ */
 const EVENTS: Readonly<
   Record<string, { handler: string; takes?: readonly [string, string]; without: string }>
 > = {
@@ -150,7 +157,8 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
       </>
     )
     readObject(chosen, access).then((next) => replaceDraft(next, name), setError)
-    // The key is removed from the address, so that a reload keeps the draft instead of loading the object's code again.
+    // The key is removed from the address, so that a reload keeps the draft instead of loading the
+    // object's code again.
     history.replaceState(null, '', linkTo('code'))
   }, [chosen])
   const { code, key, begin } = draft

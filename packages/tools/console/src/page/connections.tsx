@@ -1,5 +1,5 @@
-// The part of an instance's page in the console that shows the connections to its room. They are polled separately, because their presence data changes
-// while the instance does not.
+// The part of an instance's page in the console that shows the connections to its room. They are
+// polled separately, because their presence data changes while the instance does not.
 import { type Json, read, segmentOf } from './api.ts'
 import type { Instance } from './class.tsx'
 import { useLoaded } from './hooks.ts'

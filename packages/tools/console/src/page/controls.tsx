@@ -26,7 +26,9 @@ export function Submit(props: ButtonProps) {
 /** The controls that send a request or end a dialog. */
 const DECISIVE = '[type="submit"], dialog .end > *'
 
-/** Makes a double click count once. A node answers between its clicks, so disabling is not enough. */
+/**
+ * Makes a double click count once. A node answers between its clicks, so disabling is not enough.
+ */
 export function ignoreDoubleClicks(): void {
   let wasDecisive = false
   const check = (event: MouseEvent) => {

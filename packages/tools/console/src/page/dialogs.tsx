@@ -75,7 +75,9 @@ export function RequestButton({ label, ...request }: RequestProps & { readonly l
   return <Button onClick={open}>{label}</Button>
 }
 
-/** A dialog that sends a request when the user confirms. Its named fields are a draft until then. */
+/**
+ * A dialog that sends a request when the user confirms. Its named fields are a draft until then.
+ */
 export function RequestDialog(props: RequestProps & { readonly onClose: () => void }) {
   const {
     title,

@@ -1,5 +1,5 @@
-// Finds where values differ. The console uses this to compare the concurrent versions of an object, or a state before and after a
-// change.
+// Finds where values differ. The console uses this to compare the concurrent versions of an object,
+// or a state before and after a change.
 import { isPlainObject } from '@halley/model/json'
 import { dataOf, inline } from './data.ts'
 
@@ -71,8 +71,9 @@ function keysOf(maps: readonly Map<string, unknown>[]): Set<string> {
 }
 
 /**
- * The items of each list, by index, without those that all lists have. So one inserted item does not show as a change of all later items. If the shared
- * items are not in the same order, the lists are compared index by index.
+ * The items of each list, by index, without those that all lists have. So one inserted item does
+ * not show as a change of all later items. If the shared items are not in the same order, the lists
+ * are compared index by index.
  */
 function unshared(lists: readonly (readonly unknown[])[]): Map<number, unknown>[] {
   const texts = lists.map((list) => list.map(inline))

@@ -5,8 +5,8 @@ import { type ApiError, type Json, read } from './api.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 
 /**
- * `#objects/caf%C3%A9` → `['objects', 'café']`. `#objects.ordered/` is followed by an ordered key, which is returned with its mark (keys.ts),
- * and `#objects.class/` by a class.
+ * `#objects/caf%C3%A9` → `['objects', 'café']`. `#objects.ordered/` is followed by an ordered key,
+ * which is returned with its mark (keys.ts), and `#objects.class/` by a class.
  */
 export function useRoute(): readonly [section: string, key: string, className?: string] {
   const [hash, setHash] = useState(location.hash)
@@ -59,7 +59,10 @@ export interface Loaded<T> {
   reload(): Promise<void>
 }
 
-/** After a costly load, polling pauses for this multiple of the load's duration. So an open page takes at most a tenth of a node's time. */
+/**
+ * After a costly load, polling pauses for this multiple of the load's duration. So an open page
+ * takes at most a tenth of a node's time.
+ */
 const PAUSE_FACTOR = 9
 
 /** The options of a load that takes much of a node's time. */
@@ -68,13 +71,21 @@ export const COSTLY = { isCostly: true }
 /** The options of a load that the user's requests do not renew. */
 export const FIXED = { isFixed: true }
 
-/** Has the event `end` after each request of the user, which may have changed anything that is shown. */
+/**
+ * Has the event `end` after each request of the user, which may have changed anything that is
+ * shown.
+ */
 const userRequests = new EventTarget()
 
-/** A write is acknowledged before all copies have it, perhaps this node's. So the page loads again after this time. */
+/**
+ * A write is acknowledged before all copies have it, perhaps this node's. So the page loads again
+ * after this time.
+ */
 const SETTLE_MS = 500
 
-/** A load is late after this long. A costly one may also take twice the time of the one before it. */
+/**
+ * A load is late after this long. A costly one may also take twice the time of the one before it.
+ */
 const LATE_MS = 10_000
 
 /** How soon a load is repeated after a failure that may pass. */
@@ -84,7 +95,10 @@ const RETRY_MS = 5_000
 const staleValues = new Map<object, number>()
 let onStaleChange = (): void => {}
 
-/** When the oldest stale value on the page was loaded. Undefined if all is current. For one component only. */
+/**
+ * When the oldest stale value on the page was loaded. Undefined if all is current. For one
+ * component only.
+ */
 export function useStaleSince(): number | undefined {
   const [since, setSince] = useState<number>()
   onStaleChange = () =>
@@ -101,7 +115,8 @@ interface LoadState<T> {
 }
 
 /**
- * Loads data on mount, whenever `inputs` change, after each request of the user, and at an interval while the page is visible.
+ * Loads data on mount, whenever `inputs` change, after each request of the user, and at an interval
+ * while the page is visible.
  * @param inputs everything that `load` depends on
  */
 export function useLoaded<T>(
@@ -219,7 +234,8 @@ export function useRequest<Input, T>(request: (input: Input) => Promise<T>) {
 }
 
 /**
- * A widget that draws itself into the element `place`, and whose code is loaded only when one is shown. `widget` is empty until then.
+ * A widget that draws itself into the element `place`, and whose code is loaded only when one is
+ * shown. `widget` is empty until then.
  * @param what its name, for the message that it could not be loaded
  */
 export function useWidget<Module, Widget extends { destroy(): void }>(

@@ -1,5 +1,6 @@
-// The part of a class's page in the console that shows its indexes: the progress of their builds, and their entries, a page at a time. Reading them runs no
-// code of the class, and needs the `operate` right.
+// The part of a class's page in the console that shows its indexes: the progress of their builds,
+// and their entries, a page at a time. Reading them runs no code of the class, and needs the
+// `operate` right.
 import type { ClassStatus } from 'halley'
 import { useState } from 'preact/hooks'
 import { type Json, jsonOf, read } from './api.ts'
@@ -24,7 +25,8 @@ export function Indexes(props: Props) {
   const [chosen, setChosen] = useState<string>()
   const { value, error } = useRead<{ indexes: Index[] }>(`/v1/indexes/${className}`, RELOAD_MS)
   const all = value?.indexes ?? []
-  // While a changed index is being built, its earlier definition serves the queries. `silent` lists the groups that this node cannot see.
+  // While a changed index is being built, its earlier definition serves the queries. `silent` lists
+  // the groups that this node cannot see.
   const serving = all.filter(({ state, silent }) => state !== 'building' && silent === undefined)
   const unseen = all[0]?.silent?.length
   const index = serving.find(({ name }) => name === chosen) ?? serving[0]
@@ -163,7 +165,10 @@ function cellOf(json: Json): string {
 
 const BOUNDS: Record<string, string> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte' }
 
-/** The parameter `where`, as JSON. A field with `>= 10 < 20` becomes `{"gte":10,"lt":20}`, and `an*` becomes `{"prefix":"an"}`. @throws ApiError JSON_INVALID */
+/**
+ * The parameter `where`, as JSON. A field with `>= 10 < 20` becomes `{"gte":10,"lt":20}`, and `an*`
+ * becomes `{"prefix":"an"}`. @throws ApiError JSON_INVALID
+ */
 function whereOf({ definition: { key, types = {} } }: Index, form: FormData): string {
   const parts = form.getAll('part').flatMap((typed, at) => {
     const [field = '', text] = [key[at], String(typed).trim()]

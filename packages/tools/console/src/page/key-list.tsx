@@ -1,4 +1,5 @@
-// The list in the console's Objects section: the classes, and the other keys grouped by prefix (listing.ts).
+// The list in the console's Objects section: the classes, and the other keys grouped by prefix
+// (listing.ts).
 import type { ClassView } from 'halley'
 import { useState } from 'preact/hooks'
 import { NODE, read } from './api.ts'
@@ -34,7 +35,10 @@ export function ClassList(props: {
   )
 }
 
-/** Loads the ordered or the always-writable keys. The two load separately, so that a Raft group without a majority does not delay the other keys. */
+/**
+ * Loads the ordered or the always-writable keys. The two load separately, so that a Raft group
+ * without a majority does not delay the other keys.
+ */
 function useEntries(isOrdered: boolean, prefix: string, pages: number) {
   const list = isOrdered ? '/v1/ordered?partial&' : '/v1/keys?'
   const readPage = (after: string) => read(list + new URLSearchParams({ prefix, after }))

@@ -1,5 +1,6 @@
-// Ordered and always-writable objects have separate key spaces. Inside the console, as inside a node, an ordered key is marked by a prefix
-// that no real key can have, so that one string identifies either kind.
+// Ordered and always-writable objects have separate key spaces. Inside the console, as inside a
+// node, an ordered key is marked by a prefix that no real key can have, so that one string
+// identifies either kind.
 const MARK = '\u0001'
 
 export function keyIn(isOrderedSpace: boolean, key: string): string {

@@ -1,6 +1,7 @@
-// Lists keys for the console like the files of a folder: those that share a prefix up to the next `/` or `:` are one entry. When a page of
-// keys ends inside such a group, the next request starts after the group. So 100,000 keys with one prefix cost one request, and do not hide
-// the keys after them.
+// Lists keys for the console like the files of a folder: those that share a prefix up to the next
+// `/` or `:` are one entry. When a page of keys ends inside such a group, the next request starts
+// after the group. So 100,000 keys with one prefix cost one request, and do not hide the keys after
+// them.
 import type { KeysPage, ListedKey } from 'halley'
 
 export interface Entry {
@@ -25,7 +26,10 @@ const PER_PAGE = { entries: 100, requests: 10 }
 
 /** Sorts after every other character. */
 const LAST = '\u{10ffff}'
-/** The longest prefix that surely leaves room for LAST in a key: 340 UTF-16 units of up to 3 bytes, plus 4 bytes, make 1,024. */
+/**
+ * The longest prefix that surely leaves room for LAST in a key: 340 UTF-16 units of up to 3 bytes,
+ * plus 4 bytes, make 1,024.
+ */
 const SKIPPABLE_LENGTH = 340
 
 /**

@@ -1,4 +1,5 @@
-// The console's entry point: the menu of sections, and the token prompt if the node requires a token.
+// The console's entry point: the menu of sections, and the token prompt if the node requires a
+// token.
 import { render } from 'preact'
 import { useState } from 'preact/hooks'
 import { ActAs } from './acting.tsx'
@@ -19,7 +20,10 @@ import { Tracker } from './tracker.tsx'
 import 'uplot/dist/uPlot.min.css'
 import './style.css'
 
-/** In the order of the menu, with the right that each needs. The console opens on the first that the user may see. */
+/**
+ * In the order of the menu, with the right that each needs. The console opens on the first that the
+ * user may see.
+ */
 const SECTIONS = {
   network: { title: 'Network', right: 'monitor', View: Network },
   objects: { title: 'Objects', right: 'read', View: Objects },
@@ -46,7 +50,8 @@ function Console() {
     undefined,
     FIXED
   )
-  // Only a node that runs a tracker can fail to answer `/v1/tracker`. The Tracker section then shows the error.
+  // Only a node that runs a tracker can fail to answer `/v1/tracker`. The Tracker section then
+  // shows the error.
   const isTracker = tracker.value === true || (tracker.error !== undefined && section === 'tracker')
   if (access === undefined)
     return (

@@ -69,7 +69,8 @@ export function Methods(props: { readonly instance: Instance }) {
 }
 
 /**
- * The body of a call. Empty fields at the end are left out, and the field of a rest parameter takes JSON values with commas between them.
+ * The body of a call. Empty fields at the end are left out, and the field of a rest parameter takes
+ * JSON values with commas between them.
  * @throws ApiError JSON_INVALID
  */
 function argumentsOf(parameters: readonly string[], typed: readonly string[]): string {

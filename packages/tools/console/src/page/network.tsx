@@ -1,5 +1,6 @@
-// The console's Network section: the health of replicas, the nodes in the key space, and the route of a request. `name` is the
-// chosen key, with a mark in front if it is ordered (keys.ts), or empty.
+// The console's Network section: the health of replicas, the nodes in the key space, and the route
+// of a request. `name` is the chosen key, with a mark in front if it is ordered (keys.ts), or
+// empty.
 import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
 import { noticesOf } from '@halley/model/problems'
@@ -193,7 +194,8 @@ async function loadNodes(): Promise<NetworkState> {
     const joined = members.filter(({ status }: Json) => status === 'joined')
     return {
       status,
-      // A ring member owns partitions everywhere and has no single position, so members are spaced evenly around the circle.
+      // A ring member owns partitions everywhere and has no single position, so members are spaced
+      // evenly around the circle.
       members: joined.map(({ id, up, version, self, addresses }: Json, at: number) => ({
         ...peers.get(id),
         id,
@@ -222,7 +224,8 @@ async function loadNodes(): Promise<NetworkState> {
 
 /** The member with what the health says of it, so that the table agrees with the banner. */
 function withHealth(member: Member, health: Loaded<HealthView | undefined>): Member {
-  // A node whose disk hangs is taken for down whenever a write times out, but it is still connected.
+  // A node whose disk hangs is taken for down whenever a write times out, but it is still
+  // connected.
   const ailment =
     member.isUp || member.connected ? ailmentOf(member.id, health.previous) : undefined
   if (ailment !== undefined) return { ...member, isUp: true, ailment }

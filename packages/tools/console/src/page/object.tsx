@@ -1,5 +1,6 @@
-// The console's page for one object: its state, code, replies, copies, timers, budgets and log, updated live. Throughout, `name` is the
-// object's key, with a mark in front if it is ordered (keys.ts).
+// The console's page for one object: its state, code, replies, copies, timers, budgets and log,
+// updated live. Throughout, `name` is the object's key, with a mark in front if it is ordered
+// (keys.ts).
 import { wallMs } from '@halley/clock'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
@@ -33,7 +34,9 @@ import { bytes, duration, grouped, plural, printable, relative } from './text.ts
 import { Changes, Comparison, Value } from './value.tsx'
 import { DeleteButton, showPutDialog, UpdateButton } from './write-dialogs.tsx'
 
-/** The polling interval for a missing object, and for one with `onGet`. Other objects are watched. */
+/**
+ * The polling interval for a missing object, and for one with `onGet`. Other objects are watched.
+ */
 const POLL_MS = 2_000
 
 /** Changes that are kept while the page is open. */
@@ -48,7 +51,8 @@ export function ObjectView(props: {
   const { name, access } = props
   const { value, error, reload } = useLoaded(() => loadObject(name, access), [name, access.right])
   const isMissing = error?.code === 'NOT_FOUND'
-  // A watch would run the onGet that a missing object may get, and would miss the changes of an outbox.
+  // A watch would run the onGet that a missing object may get, and would miss the changes of an
+  // outbox.
   const isPolled =
     isMissing || (value && (value.handlers.includes('onGet') || value.inspection.outbox?.size > 0))
   useChanges(name, isPolled, reload)
@@ -118,7 +122,10 @@ function InternalNote({ name }: { readonly name: string }) {
   )
 }
 
-/** Matches the stub that an instance has as its code. It only names a version of the class (model/src/instance.ts). */
+/**
+ * Matches the stub that an instance has as its code. It only names a version of the class
+ * (model/src/instance.ts).
+ */
 const STUB = /^throw 'version (\d+) of a class /
 
 interface ShownPart extends Part {
@@ -210,7 +217,10 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
   )
 }
 
-/** Loads the object again when it changes, by polling or by a watch. @param isPolled undefined until the object is known; it then does neither */
+/**
+ * Loads the object again when it changes, by polling or by a watch. @param isPolled undefined until
+ * the object is known; it then does neither
+ */
 function useChanges(
   name: string,
   isPolled: boolean | undefined,

@@ -1,4 +1,5 @@
-// The console's Objects section: the list of classes and keys (key-list.tsx), and beside it the selected class or object.
+// The console's Objects section: the list of classes and keys (key-list.tsx), and beside it the
+// selected class or object.
 import type { ClassView, ListedKey } from 'halley'
 import { type Access, may, read } from './api.ts'
 import { ClassPage, instanceAt } from './class.tsx'

@@ -1,4 +1,5 @@
-// The part of an object's page in the console that shows its outbox: the messages and webhooks that wait, and those that have failed.
+// The part of an object's page in the console that shows its outbox: the messages and webhooks that
+// wait, and those that have failed.
 import type { Json } from './api.ts'
 import { Card, Name } from './parts.tsx'
 import { grouped, relative } from './text.ts'

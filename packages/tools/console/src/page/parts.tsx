@@ -1,4 +1,5 @@
-// The components with which the console's sections show data. Those that take input are in controls.tsx.
+// The components with which the console's sections show data. Those that take input are in
+// controls.tsx.
 
 import type { SvgElement } from '@halley/drawing'
 import {
@@ -50,7 +51,10 @@ export function Loading({
   return problem.error === undefined ? <p class={kind}>Loading…</p> : <Problem {...problem} />
 }
 
-/** Says that an open network does not show something to this node. That is not an error, so it is not styled as one. */
+/**
+ * Says that an open network does not show something to this node. That is not an error, so it is
+ * not styled as one.
+ */
 export function PartialView({ lacks }: { readonly lacks: string }) {
   return (
     <p class="quiet">
@@ -61,7 +65,10 @@ export function PartialView({ lacks }: { readonly lacks: string }) {
   )
 }
 
-/** User-supplied text, such as a key, isolated in its own writing direction. With `href`, it is a link. */
+/**
+ * User-supplied text, such as a key, isolated in its own writing direction. With `href`, it is a
+ * link.
+ */
 export function Name({ text, href }: { readonly text: string; readonly href?: string }) {
   const name = <bdi class="name">{printable(text)}</bdi>
   return href === undefined ? name : <a href={href}>{name}</a>

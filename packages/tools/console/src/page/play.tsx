@@ -1,5 +1,5 @@
-// The console's Play section: a simulated network that the user can partition and crash. Its nodes run the real code, in a web worker
-// (worker/world.ts).
+// The console's Play section: a simulated network that the user can partition and crash. Its nodes
+// run the real code, in a web worker (worker/world.ts).
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { PlayAnswer, PlayRequest, World } from '../worker/messages.ts'
 import { acting } from './acting.tsx'

@@ -1,12 +1,15 @@
-// Computes the positions of keys and nodes in the key space, from 0 to 1, in the browser. It mirrors
-// packages/dht/network/src/overlay/nearest.ts.
+// Computes the positions of keys and nodes in the key space, from 0 to 1, in the browser. It
+// mirrors packages/dht/network/src/overlay/nearest.ts.
 import { sha256 } from '@noble/hashes/sha2.js'
 
 export function keyPosition(key: string): number {
   return shareOf(new TextEncoder().encode(key))
 }
 
-/** A peer id is a base58 multihash: a type, a length and that many bytes. Its position is the hash of all these bytes. */
+/**
+ * A peer id is a base58 multihash: a type, a length and that many bytes. Its position is the hash
+ * of all these bytes.
+ */
 export function nodePosition(id: string): number {
   const bytes = decodeBase58(id)
   const isPeerId = bytes !== undefined && bytes[1] === bytes.length - 2

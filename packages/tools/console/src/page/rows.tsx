@@ -1,4 +1,5 @@
-// The part of an ordered object's page in the console that shows its rows, a page at a time. Listing them runs no handler, and needs the `operate` right.
+// The part of an ordered object's page in the console that shows its rows, a page at a time.
+// Listing them runs no handler, and needs the `operate` right.
 import { useState } from 'preact/hooks'
 import { type Json, objectPath, read } from './api.ts'
 import { Pager, PrefixInput } from './controls.tsx'

@@ -1,4 +1,5 @@
-// The console's pages for workflows: a workflow's runs by their state, and one run as a timeline, with buttons to signal, cancel and resume it.
+// The console's pages for workflows: a workflow's runs by their state, and one run as a timeline,
+// with buttons to signal, cancel and resume it.
 import { wallMs } from '@halley/clock'
 import type { ListedRun, RunError, RunFilter, RunStatus, RunsPage } from 'halley'
 import { useState } from 'preact/hooks'
@@ -16,7 +17,10 @@ import './runs.css'
 const REFRESH_MS = 2_000
 const PAGE = 25
 
-/** The first of these states that has runs is shown at first. Failed runs come first, because they need a person. */
+/**
+ * The first of these states that has runs is shown at first. Failed runs come first, because they
+ * need a person.
+ */
 const STATES: readonly RunFilter[] = [
   'failed',
   'cleanup-failed',
@@ -44,7 +48,8 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
     COSTLY
   )
   const state = chosen ?? STATES.find((one) => counts?.[one])
-  // The first choice is kept. Otherwise the list would jump to another state while the user reads it.
+  // The first choice is kept. Otherwise the list would jump to another state while the user reads
+  // it.
   if (chosen === undefined && state !== undefined) setChosen(state)
   return (
     <Card title="Runs">
@@ -268,7 +273,10 @@ function Outcome({ status }: { readonly status: RunStatus }) {
 /** How many items of a timeline are shown at first. */
 const SHOWN = 200
 
-/** A run's timeline. Loading it reads the whole journal, so it is reloaded only when the run has changed, and not while a load is in flight. */
+/**
+ * A run's timeline. Loading it reads the whole journal, so it is reloaded only when the run has
+ * changed, and not while a load is in flight.
+ */
 function Timeline({ path, status }: { readonly path: string; readonly status: RunStatus }) {
   const [limit, setLimit] = useState(SHOWN)
   const stage = ({ updatedAt, state, steps }: RunStatus) => `${updatedAt} ${state} ${steps}`

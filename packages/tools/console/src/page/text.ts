@@ -1,5 +1,5 @@
-// Formats texts, ids, numbers and times for the console. In untrusted text from users and peers, invisible characters and bidirectional overrides are
-// escaped.
+// Formats texts, ids, numbers and times for the console. In untrusted text from users and peers,
+// invisible characters and bidirectional overrides are escaped.
 import { wallMs } from '@halley/clock'
 
 /** Control characters, bidirectional marks and overrides, and zero-width characters. */

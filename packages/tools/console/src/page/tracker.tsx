@@ -1,4 +1,5 @@
-// The console's Tracker section: the policy, the announcements and the swarms of the network's BitTorrent trackers.
+// The console's Tracker section: the policy, the announcements and the swarms of the network's
+// BitTorrent trackers.
 import { useEffect, useState } from 'preact/hooks'
 import { type Access, may } from './api.ts'
 import type { Columns } from './chart.ts'

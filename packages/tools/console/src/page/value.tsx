@@ -1,5 +1,6 @@
-// The console's viewer of data: shows values as collapsible trees, and the differences between them. Everything is rendered as text, never as
-// markup. Only expanded parts have DOM elements, so a value of a megabyte is shown as quickly as a small one.
+// The console's viewer of data: shows values as collapsible trees, and the differences between
+// them. Everything is rendered as text, never as markup. Only expanded parts have DOM elements, so
+// a value of a megabyte is shown as quickly as a small one.
 import { type ComponentChildren, Fragment } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { Button } from './controls.tsx'
@@ -115,7 +116,8 @@ function collectionOf(value: object): Collection {
 }
 
 function Nested({ value, name, indent, lines }: PartProps & { readonly value: object }) {
-  // Whether the user has unfolded it. Until the first click, it is unfolded if it fits into `lines`.
+  // Whether the user has unfolded it. Until the first click, it is unfolded if it fits into
+  // `lines`.
   const [choice, setChoice] = useState<boolean>()
   const [max, setMax] = useState(ENTRIES)
   const { opening, closing, noun, length, entryAt, separator } = collectionOf(value)

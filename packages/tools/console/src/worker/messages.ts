@@ -1,5 +1,6 @@
-// The messages between the console's page and its two web workers. One runs a single event of an object (a trial, worker/trials.ts); the
-// other runs the simulated network of the Play section (worker/world.ts).
+// The messages between the console's page and its two web workers. One runs a single event of an
+// object (a trial, worker/trials.ts); the other runs the simulated network of the Play section
+// (worker/world.ts).
 import type { ObjectLimits } from '@halley/model'
 
 export interface TrialRequest {

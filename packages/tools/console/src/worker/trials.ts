@@ -1,5 +1,5 @@
-// The web worker of the Code section: runs events in the same sandbox that nodes use. So unsaved code never runs on a node, and the page
-// stays responsive while a handler runs.
+// The web worker of the Code section: runs events in the same sandbox that nodes use. So unsaved
+// code never runs on a node, and the page stays responsive while a handler runs.
 import { ModelError, OBJECT_LIMITS, parseJson } from '@halley/model'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { DEFAULT_LIMITS } from '@halley/sandbox/internal'

@@ -1,5 +1,6 @@
-// The web worker of the Play section: a simulated network (packages/measuring/testing) with one object, whose nodes run the real code. The page sends
-// commands, and gets the replicas back after each step.
+// The web worker of the Play section: a simulated network (packages/measuring/testing) with one
+// object, whose nodes run the real code. The page sends commands, and gets the replicas back after
+// each step.
 import { ModelError, parseJson, toJson } from '@halley/model'
 import {
   createTestNetwork,
@@ -31,7 +32,10 @@ let isOrdered = false
 
 type Copy = World['nodes'][number]['versions']
 
-/** A leader runs a request before it is committed. If the request then fails, its copy is ahead of what clients can read. */
+/**
+ * A leader runs a request before it is committed. If the request then fails, its copy is ahead of
+ * what clients can read.
+ */
 const uncommitted = new Map<string, { readonly committed: Copy; readonly logged: string }>()
 
 self.onmessage = async ({ data }) => {
@@ -110,10 +114,16 @@ function objectsAt(node: TestNode, { user, claims }: PlayRequest): TestObjects {
   return isOrdered ? client.ordered : client
 }
 
-/** How many keys `putObject` tries at most. Few are needed, since most groups have their majority on the larger side. */
+/**
+ * How many keys `putObject` tries at most. Few are needed, since most groups have their majority on
+ * the larger side.
+ */
 const KEYS = 16
 
-/** Creates the object. An ordered one gets a key whose group has its majority on the larger side of a split, as users expect. */
+/**
+ * Creates the object. An ordered one gets a key whose group has its majority on the larger side of
+ * a split, as users expect.
+ */
 async function putObject(world: TestNetwork, request: PlayRequest): Promise<void> {
   const first = world.nodes[0] as TestNode
   const put = () => objectsAt(first, request).put(key, { code: request.code ?? '' })

@@ -1,4 +1,5 @@
-// The files of scheduled backups, and which of them are this cluster's. Several clusters may share a folder.
+// The files of scheduled backups, and which of them are this cluster's. Several clusters may share
+// a folder.
 //
 //   2026-05-01T03-00-00Z-5f1c0a9be2d4.jsonl    the time, and a tag of the cluster
 //   2026-05-01T03-00-00Z.jsonl                 see ../old-data/untagged-backups.ts
@@ -32,8 +33,9 @@ const ABANDONED_MS = 3_600_000
 const LINE_BYTES = 512
 
 /**
- * The tag that marks a backup as this cluster's: a hash of the cluster's id and name. The name is included because a cluster that was started on
- * copies of another's data folders has that one's id. If the cluster has no id, the node's id is used.
+ * The tag that marks a backup as this cluster's: a hash of the cluster's id and name. The name is
+ * included because a cluster that was started on copies of another's data folders has that one's
+ * id. If the cluster has no id, the node's id is used.
  */
 export function tagOf(node: HalleyNode): string {
   const { id = 'none', name = '' } = node.status().cluster ?? {}
@@ -47,7 +49,10 @@ export function backupFile(folder: string, at: number, tag: string): string {
   )
 }
 
-/** The backups of this cluster, without those from the future, which would suspend the schedule. Removes its abandoned drafts. */
+/**
+ * The backups of this cluster, without those from the future, which would suspend the schedule.
+ * Removes its abandoned drafts.
+ */
 export async function findBackups(folder: string, own: Cluster): Promise<Backup[]> {
   const backups: Backup[] = []
   let groups: Promise<string | undefined> | undefined
@@ -71,7 +76,9 @@ export async function findBackups(folder: string, own: Cluster): Promise<Backup[
   return backups
 }
 
-/** Undefined if it is not a file, belongs to another user, or has just been deleted by another node. */
+/**
+ * Undefined if it is not a file, belongs to another user, or has just been deleted by another node.
+ */
 async function endsOf(
   file: string
 ): Promise<{ head: string; tail: string; changedAt: number; bytes: number } | undefined> {

@@ -1,11 +1,12 @@
 // Fetches all objects for `halley export`, and then verifies that none is missing:
 //
 // 1. The pages of /v1/export, which the node collects from the indexes of all nodes.
-// 2. The check: /v1/keys lists the node's own records, without an index and in another order. Objects that the pages lacked, and those that
-//    they could not read, are fetched one by one.
+// 2. The check: /v1/keys lists the node's own records, without an index and in another order.
+//    Objects that the pages lacked, and those that they could not read, are fetched one by one.
 //
-// Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file tells them apart by giving the ordered
-// keys a prefix (`orderedKey`), and calls such keys marked.
+// Ordered and always-writable objects have separate key spaces, so the same key can name one of
+// each. This file tells them apart by giving the ordered keys a prefix (`orderedKey`), and calls
+// such keys marked.
 
 import { keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -35,7 +36,9 @@ export interface ExportTotals {
 export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   /** When the export began, by the node's clock. */
   readonly at: number
-  /** The cursor of the next page, which is empty for the first. If absent, only the check is left. */
+  /**
+   * The cursor of the next page, which is empty for the first. If absent, only the check is left.
+   */
   readonly next?: string | undefined
   /** Why sends may be lost or repeated by an import. */
   readonly flaw?: string | undefined
@@ -44,10 +47,16 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   readonly ordered?: boolean | undefined
 }
 
-/** The objects to export for a save: the copy for `halley undo` of what a command is about to change (../undo/saves.ts). Ordered keys are marked. */
+/**
+ * The objects to export for a save: the copy for `halley undo` of what a command is about to change
+ * (../undo/saves.ts). Ordered keys are marked.
+ */
 export interface Part {
   readonly has: (key: string) => boolean
-  /** All its keys, if they are few. They are then fetched one by one, in place of the pages and the check. */
+  /**
+   * All its keys, if they are few. They are then fetched one by one, in place of the pages and the
+   * check.
+   */
   readonly keys?: ReadonlySet<string>
   /** The part has nothing but instances of these ordered classes, and Halley's own objects. */
   readonly classes?: readonly string[]
@@ -58,7 +67,10 @@ type Page = Omit<ExportPage, 'objects'> & {
   readonly ordered?: true
 }
 
-/** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
+/**
+ * The check covers objects written up to this long after the export began, because that moment is
+ * known only roughly.
+ */
 const CHECKED_BEYOND_MS = 3_000
 
 export class Collector {
@@ -91,7 +103,10 @@ export class Collector {
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
-  /** Writes the export: the pages, the check, and the last line. `doubts` lists the reasons why objects may be missing. */
+  /**
+   * Writes the export: the pages, the check, and the last line. `doubts` lists the reasons why
+   * objects may be missing.
+   */
   async collect(
     output: Pick<Output, 'write'>,
     from?: Checkpoint
@@ -159,7 +174,8 @@ export class Collector {
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#minW, status.body.quorum.w)
     const doubts = [
-      // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot lose an object that is unreadable already.
+      // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot
+      // lose an object that is unreadable already.
       !part && checkpoint.flaw,
       silent.length >= w && `no answer from ${silent.join(', ')} (down, or without --allow-export)`,
       !part && unread.length > 0 && `no readable copy of ${unread.join(', ')}`,
@@ -227,7 +243,9 @@ function keysOf(line: object): string[] {
   return (kind === 'message' ? [from, to] : [from]).map(orderedKey)
 }
 
-/** Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries. */
+/**
+ * Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries.
+ */
 class KeySet {
   readonly #sets: Set<number>[] = []
 

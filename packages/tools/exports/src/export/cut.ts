@@ -1,12 +1,13 @@
-// Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease. The API calls such a snapshot a cut
-// (interfaces/library/src/backup/snapshot.ts). For an import, a cut is only a pause of the groups' timers and deliveries.
+// Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease.
+// The API calls such a snapshot a cut (interfaces/library/src/backup/snapshot.ts). For an import, a
+// cut is only a pause of the groups' timers and deliveries.
 
 import type { Retries } from '@halley/cli-kit'
 import type { Cut } from 'halley'
 
 /**
- * A snapshot outlasts its command by this long. A backup's lease is long, because it only takes disk space and lets the backup be resumed.
- * An import's lease is short, because it stops timers.
+ * A snapshot outlasts its command by this long. A backup's lease is long, because it only takes
+ * disk space and lets the backup be resumed. An import's lease is short, because it stops timers.
  */
 const LEASE_MS = { backup: 600_000, import: 60_000 }
 const RENEW_MS = 15_000
@@ -20,7 +21,8 @@ export class HeldCut {
 
   /**
    * @param id continues this snapshot
-   * @param isNew begins the pause of an import under that id. The groups cannot have had it, so it counts as intact whatever they say
+   * @param isNew begins the pause of an import under that id. The groups cannot have had it, so it
+   *   counts as intact whatever they say
    */
   static async take(
     retries: Pick<Retries, 'ask'>,
@@ -53,7 +55,10 @@ export class HeldCut {
     }, RENEW_MS).unref()
   }
 
-  /** Whether the snapshot is known to have lasted so far. False for a continued one that the groups had lost, or never had. */
+  /**
+   * Whether the snapshot is known to have lasted so far. False for a continued one that the groups
+   * had lost, or never had.
+   */
   get isIntact(): boolean {
     return this.#isIntact
   }
@@ -71,7 +76,11 @@ export class HeldCut {
     clearInterval(this.#timer)
   }
 
-  /** Renews or ends the lease. @param isRepeated a later request will tell whether the lease has run out, so a failure now means nothing */
+  /**
+   * Renews or ends the lease.
+   * @param isRepeated a later request will tell whether the lease has run out, so a failure now
+   *   means nothing
+   */
   async #lease(ms: number, isRepeated: boolean): Promise<void> {
     const cut = await this.#renew(ms).catch(() => ({ isIntact: isRepeated }))
     this.#isIntact &&= cut.isIntact

@@ -1,13 +1,16 @@
-// Keeps the revisions of ordered objects growing across an import. Applications use revisions as fencing
-// tokens, so afterwards they have to exceed all that the source cluster has handed out, including those after
-// the export or backup was made.
+// Keeps the revisions of ordered objects growing across an import. Applications use revisions as
+// fencing tokens, so afterwards they have to exceed all that the source cluster has handed out,
+// including those after the export or backup was made.
 import { randomUUID } from 'node:crypto'
 import { CliError, isTransient, type Retries } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { decodeContext, orderedKey, REVISIONS_PER_MS } from '@halley/model'
 import type { GroupView } from 'halley'
 
-/** What an export or a backup knows of its source. A stored file may lack the cluster and the revision. */
+/**
+ * What an export or a backup knows of its source. A stored file may lack the cluster and the
+ * revision.
+ */
 export interface Source {
   /** The id in the contexts of its ordered objects. */
   readonly cluster?: string | undefined
@@ -16,10 +19,16 @@ export interface Source {
   readonly at: number
 }
 
-/** Added to a raise. It allows for clocks that differ by twelve days, or for seven recoveries of the source that the export does not know of. */
+/**
+ * Added to a raise. It allows for clocks that differ by twelve days, or for seven recoveries of the
+ * source that the export does not know of.
+ */
 const MARGIN = 2 ** 36
 
-/** The id of the cluster, and the range of its groups' revisions. Undefined if it has no groups, or the node cannot tell. */
+/**
+ * The id of the cluster, and the range of its groups' revisions. Undefined if it has no groups, or
+ * the node cannot tell.
+ */
 export async function readRevisions(retries: Retries) {
   try {
     const { groups } = await retries.get<{ groups: GroupView[] }>('/v1/groups')
@@ -45,7 +54,8 @@ export async function raiseRevisions(retries: Retries, source: Source): Promise<
   // A cluster that was started on older copies has the same id, but is behind.
   if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return
   const now = wallMs()
-  // The most that the source can have reached by now: by a recovery, which goes by the clock, or by writes since the export.
+  // The most that the source can have reached by now: by a recovery, which goes by the clock, or by
+  // writes since the export.
   const reached = Math.ceil(
     Math.max(now * REVISIONS_PER_MS, revision + Math.max(0, now - at) * REVISIONS_PER_MS)
   )

@@ -1,6 +1,8 @@
-// --backup-every: a running node exports the whole cluster to a folder at intervals, and deletes older files so that they thin out.
+// --backup-every: a running node exports the whole cluster to a folder at intervals, and deletes
+// older files so that they thin out.
 //
-// The files are the only state. So the schedule survives a restart, and nodes that share a folder take turns.
+// The files are the only state. So the schedule survives a restart, and nodes that share a folder
+// take turns.
 import { randomInt } from 'node:crypto'
 import { mkdir, rm, stat, statfs } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
@@ -40,7 +42,10 @@ const DAY_MS = 24 * HOUR_MS
 /** The latest backups that are all kept. */
 const LATEST = 6
 
-/** The latest backups that stay at any age. After a long outage, the one before the latest is all that is left of the time before. */
+/**
+ * The latest backups that stay at any age. After a long outage, the one before the latest is all
+ * that is left of the time before.
+ */
 const ALWAYS_KEPT = 2
 
 /** Among the other backups, the first of each period is kept, up to an age. */
@@ -75,8 +80,9 @@ export function thinnedOut(times: readonly number[], keepMs: number): number[] {
 }
 
 /**
- * The fewest backups whose deletion frees these bytes, each time the one that leaves the shortest gap. The oldest stays, so that the backups
- * reach back as far as before, and so do the latest. If the others are not enough, something else fills the disk, and all stay.
+ * The fewest backups whose deletion frees these bytes, each time the one that leaves the shortest
+ * gap. The oldest stays, so that the backups reach back as far as before, and so do the latest. If
+ * the others are not enough, something else fills the disk, and all stay.
  */
 function crowdedOut(backups: readonly Backup[], bytes: number): Backup[] {
   const left = backups.toSorted((a, b) => a.at - b.at)
@@ -134,9 +140,11 @@ export class ScheduledBackups {
   async #run(): Promise<void> {
     const { everyMs, folder } = this.#options
     const { signal } = this.#end
-    // The groups keep few snapshots at a time, so nodes with one schedule must not all begin together.
+    // The groups keep few snapshots at a time, so nodes with one schedule must not all begin
+    // together.
     const spread = (ms: number): number => ms / 2 + randomInt(Math.ceil(ms / 2))
-    // The first round only reads the folder, and then pauses, so that the node has joined its cluster before the first backup.
+    // The first round only reads the folder, and then pauses, so that the node has joined its
+    // cluster before the first backup.
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       let pauseMs = spread(Math.min(everyMs, PAUSE_MS.first))
       try {
@@ -163,7 +171,8 @@ export class ScheduledBackups {
         if (cause !== this.#failure)
           this.#log({ level: 'warn', event: 'backup-failed', message, cause })
         this.#failure = cause
-        // Counting the peers costs nothing, so the short pause stays: the backup follows as soon as they are there.
+        // Counting the peers costs nothing, so the short pause stays: the backup follows as soon as
+        // they are there.
         if (!(error instanceof TooFewNodes))
           pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
       }
@@ -175,7 +184,8 @@ export class ScheduledBackups {
     return findBackups(this.#options.folder, {
       tag: tagOf(this.#node),
       groups: async () => {
-        // The id never changes. While the groups cannot be reached, older files count as those of another cluster.
+        // The id never changes. While the groups cannot be reached, older files count as those of
+        // another cluster.
         this.#groups ??= (await readRevisions(this.#retries).catch(unlessUnreachable))?.cluster
         return this.#groups
       }
@@ -192,7 +202,10 @@ export class ScheduledBackups {
       if (isComplete ? due.has(at) : this.#lastAt - at > keepMs) await rm(file, { force: true })
   }
 
-  /** On the disk of the database, makes room for the next backup, and as much again for the database to grow. Returns the backups that are left. */
+  /**
+   * On the disk of the database, makes room for the next backup, and as much again for the database
+   * to grow. Returns the backups that are left.
+   */
   async #makeRoom(backups: readonly Backup[]): Promise<readonly Backup[]> {
     const { folder, yieldsTo } = this.#options
     if (yieldsTo === undefined || (await stat(yieldsTo)).dev !== (await stat(folder)).dev)

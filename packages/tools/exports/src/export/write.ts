@@ -1,8 +1,9 @@
 // Writes the lines of an export to a file or a stream. ../import/read.ts describes the format.
 //
-// A regular file is written as FILE.part, and gets its name only when it is complete. Until then it ends with a checkpoint, from which
-// `halley export --resume` continues. Each page of objects overwrites the previous checkpoint. An export that may lack objects never
-// replaces a file: it becomes FILE.incomplete.
+// A regular file is written as FILE.part, and gets its name only when it is complete. Until then it
+// ends with a checkpoint, from which `halley export --resume` continues. Each page of objects
+// overwrites the previous checkpoint. An export that may lack objects never replaces a file: it
+// becomes FILE.incomplete.
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { StringDecoder } from 'node:string_decoder'
@@ -26,7 +27,9 @@ import { parsedBytesOf } from '@halley/model'
 
 export interface Output {
   write(lines: readonly object[], checkpoint?: object): Promise<void>
-  /** All lines are written. Resolves to the name of the file, if it differs from the requested one. */
+  /**
+   * All lines are written. Resolves to the name of the file, if it differs from the requested one.
+   */
   finish(isComplete: boolean): Promise<string | undefined>
   /** The export has failed. Resolves to whether it can be resumed. */
   abandon(): Promise<boolean>
@@ -120,7 +123,8 @@ async function draftOutput(handle: FileHandle, target: string, length: number): 
   let hasCheckpoint = length > 0
   const opened = await handle.stat({ bigint: true })
   let size = Number(opened.size)
-  // A second export to the same file replaces the draft, or writes to it with --resume. The draft then belongs to that export.
+  // A second export to the same file replaces the draft, or writes to it with --resume. The draft
+  // then belongs to that export.
   let isTakenOver = false
   const checkOwnership = async () => {
     const found = existsSync(part) ? await stat(part, { bigint: true }) : undefined

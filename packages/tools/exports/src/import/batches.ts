@@ -1,5 +1,6 @@
-// Sends the objects of an import in batches, because an HTTP request costs both sides about as much as storing a small object. A batch is
-// only a shortcut. An object that it does not store is sent again alone, with retries, so its error is the same as without batches.
+// Sends the objects of an import in batches, because an HTTP request costs both sides about as much
+// as storing a small object. A batch is only a shortcut. An object that it does not store is sent
+// again alone, with retries, so its error is the same as without batches.
 import { type ApiRequest, asJson, ask, CliError, jsonBytesOf, type Target } from '@halley/cli-kit'
 import { encodeJson, outlineOf, PLAIN_VALUE_BYTES, unlessInvalid } from '@halley/model'
 
@@ -25,10 +26,15 @@ const GATHER_MS = 20
 
 const [START, COMMA, END] = [Buffer.from('{"objects":['), Buffer.from(','), Buffer.from(']}')]
 
-/** A node refuses a body with more bytes, or with more JSON values, of which each takes two bytes. */
+/**
+ * A node refuses a body with more bytes, or with more JSON values, of which each takes two bytes.
+ */
 const BODY = { bytes: 24 * 1024 * 1024, values: 4 * 1024 * 1024 }
 
-/** The object as `POST /v1/import` takes it. Siblings whose JSON would be refused travel as CBOR, which may be 14 times smaller. */
+/**
+ * The object as `POST /v1/import` takes it. Siblings whose JSON would be refused travel as CBOR,
+ * which may be 14 times smaller.
+ */
 export function bodyOf(object: object): Buffer {
   const json = jsonBytesOf(object)
   if (json.length <= 2 * BODY.values) return json
@@ -90,7 +96,10 @@ export class Batches {
 
 export const WINDOW_BYTES = 1_000_000
 
-/** The items in groups. A group ends when it has `most` items, or when their JSON has reached a million bytes. */
+/**
+ * The items in groups. A group ends when it has `most` items, or when their JSON has reached a
+ * million bytes.
+ */
 export function* windowsOf<T>(items: Iterable<T>, most = Infinity): Generator<T[]> {
   const window: T[] = []
   let bytes = 0

@@ -1,5 +1,7 @@
-// Records in the save of an import which waiting messages the import cancels. They leave their outboxes without a trace, as delivered ones do, so an undo
-// could not tell the two apart (../undo/books.ts). Deliveries are paused meanwhile, so a message that disappears has been cancelled.
+// Records in the save of an import which waiting messages the import cancels. They leave their
+// outboxes without a trace, as delivered ones do, so an undo could not tell the two apart
+// (../undo/books.ts). Deliveries are paused meanwhile, so a message that disappears has been
+// cancelled.
 import { type NodeOptions, plural, printWarning, Retries, type Terminal } from '@halley/cli-kit'
 import { HeldCut } from '../export/cut.ts'
 import { isInFlight, Ledger } from '../undo/books.ts'

@@ -1,4 +1,5 @@
-// Lets the node check every line of an import or a restore before the first one is stored, so that one that is refused changes nothing.
+// Lets the node check every line of an import or a restore before the first one is stored, so that
+// one that is refused changes nothing.
 
 import { asJson, CliError, hasCode, type Retries, resumable } from '@halley/cli-kit'
 import { bareKey, isClassName, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
@@ -72,7 +73,8 @@ export async function checkImport(
     await checkSends(sends, retries).catch(async (error: unknown) => {
       if (!hasCode(error, 'NOT_A_HOME') || !(await isPartial(contents, retries, options)))
         throw error
-      // A partial import leaves out the sends that wait (sends.ts), so it needs no permission for them.
+      // A partial import leaves out the sends that wait (sends.ts), so it needs no permission for
+      // them.
       await checkSends(
         sends.filter((send) => 'failure' in send),
         retries
@@ -116,7 +118,9 @@ class OrderCheck {
   readonly sends: object[] = []
   /** For each object whose rows have begun: the part that has to come next. */
   readonly #expected = new Map<string, string>()
-  /** For each class name, marked if the line is ordered: the first line that was written by hand. */
+  /**
+   * For each class name, marked if the line is ordered: the first line that was written by hand.
+   */
   readonly #handWritten = new Map<string, Location>()
 
   /** Yields the objects among the lines, each after its check, and collects the sends. */
@@ -145,7 +149,10 @@ class OrderCheck {
       this.#handWritten.getOrInsert(ordered === true ? orderedKey(name) : name, location)
   }
 
-  /** The node makes an instance of a hand-written line only if it has the class, and the file's classes may be stored later. */
+  /**
+   * The node makes an instance of a hand-written line only if it has the class, and the file's
+   * classes may be stored later.
+   */
   async finish(contents: Contents, retries: Retries): Promise<void> {
     const deployed = contents.hasClasses ? await deployedClasses(retries) : []
     for (const [marked, location] of this.#handWritten) {

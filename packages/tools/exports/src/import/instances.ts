@@ -1,6 +1,7 @@
-// Brings the classes of imported instances and runs along, and warns of lines that will not work as such. The node sees one line at a time, so it cannot tell whether
-// their code is still to come.
-// An exported object names its owning node as `owner`. A line without one counts as hand-written, and the node makes it an instance if its key is a class's.
+// Brings the classes of imported instances and runs along, and warns of lines that will not work as
+// such. The node sees one line at a time, so it cannot tell whether their code is still to come.
+// An exported object names its owning node as `owner`. A line without one counts as hand-written,
+// and the node makes it an instance if its key is a class's.
 
 import { isTransient, plural, type Retries } from '@halley/cli-kit'
 import { bareKey, isOrdered, isPlainObject, orderedKey, parseStub } from '@halley/model'
@@ -27,8 +28,9 @@ import {
 export const DRY_RUN = '/v1/import?dryRun=true'
 
 /**
- * Checks the instances of an import. If only some keys are imported, the cluster may lack versions of their classes. The returned function stores those
- * from the file, and nothing changes until it is called.
+ * Checks the instances of an import. If only some keys are imported, the cluster may lack versions
+ * of their classes. The returned function stores those from the file, and nothing changes until it
+ * is called.
  * @param warn is told of the first object of each class that leaves an id which no call can use
  * @throws CliError if a class cannot be added
  */
@@ -57,7 +59,8 @@ export async function prepareInstances(
     for await (const line of read(selection)) {
       if (!('object' in line) || isRowsPart(line.object)) continue
       const view = deployed.get(classOf(line.key))
-      // If the file has the class too, it is the state of a cluster, and its objects come back unchecked, as they were.
+      // If the file has the class too, it is the state of a cluster, and its objects come back
+      // unchecked, as they were.
       if (
         view === undefined ||
         view.state === 'removing' ||
@@ -77,15 +80,17 @@ export async function prepareInstances(
 const REMEMBERED_KEYS = 1_000_000
 
 /**
- * Passes the lines on, and then warns of hand-written ones that may not do what their author expects: they repeat a key, are in the other key
- * space than the instances of their class, or have nested values, whose declared types the node does not know.
+ * Passes the lines on, and then warns of hand-written ones that may not do what their author
+ * expects: they repeat a key, are in the other key space than the instances of their class, or have
+ * nested values, whose declared types the node does not know.
  */
 export async function* noticingMistakes(
   lines: AsyncIterable<Line>,
   retries: Retries,
   warn: (text: string) => void
 ): AsyncGenerator<Line> {
-  // For each class name, which keeps the prefix of ordered keys if the line is ordered: one key, and a field with nested values.
+  // For each class name, which keeps the prefix of ordered keys if the line is ordered: one key,
+  // and a field with nested values.
   const samples = new Map<string, string>()
   const nested = new Map<string, string>()
   const seen = new Set<string>()
@@ -119,7 +124,9 @@ export async function* noticingMistakes(
   }
 }
 
-/** The first field that contains further values. A date or bytes in their JSON form contain none. */
+/**
+ * The first field that contains further values. A date or bytes in their JSON form contain none.
+ */
 function nestedField(state: unknown): string | undefined {
   const hasParts = (value: unknown): boolean => {
     if (!isPlainObject(value)) return Array.isArray(value) && value.length > 0

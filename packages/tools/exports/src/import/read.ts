@@ -1,14 +1,17 @@
-// Reads the file of an export, which has an object in each line. The first and the last line distinguish a complete export from a truncated
-// one:
+// Reads the file of an export, which has an object in each line. The first and the last line
+// distinguish a complete export from a truncated one:
 //
-//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}   with "cluster" and "revision" if there are groups (../export/revisions.ts)
+//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}   with "cluster" and "revision" if there
+//                                                         are groups (../export/revisions.ts)
 //   {"key":"colour","value":"blue"}
 //   {"key":"seat","ordered":true,"value":"Ann"}
-//   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits (interfaces/library/src/backup/outbox.ts)
-//   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export ended with EXPORT_INCOMPLETE
+//   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits
+//                                                         (interfaces/library/src/backup/outbox.ts)
+//   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export
+//                                                         ended with EXPORT_INCOMPLETE
 //
-// A file written by hand or by another program may omit both. An object with many rows has further lines before its own
-// (interfaces/library/src/backup/rows.ts).
+// A file written by hand or by another program may omit both. An object with many rows has further
+// lines before its own (interfaces/library/src/backup/rows.ts).
 
 import {
   bytesOf,
@@ -36,7 +39,8 @@ import { isRowsPart, type ObjectToStore, type Selection } from './store-objects.
 
 /**
  * @param warn receives the reasons why objects may be missing from a file that is valid
- * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line that is not an object; KEY_ABSENT
+ * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line
+ *   that is not an object; KEY_ABSENT
  */
 export async function* readExport(
   file: string,
@@ -144,7 +148,10 @@ function parseLine(text: string): Record<string, unknown> {
   return line
 }
 
-/** The longest line of an export, unless the heap is small. Without a limit, a file without line ends would be drawn into memory. */
+/**
+ * The longest line of an export, unless the heap is small. Without a limit, a file without line
+ * ends would be drawn into memory.
+ */
 const LINE_BYTES = Math.min(EXPORT_PAGE_BYTES, Math.max(64 * 2 ** 20, CONTENT_HEAP_BYTES / 2))
 
 interface NumberedLine {

@@ -1,5 +1,6 @@
-// Tells what an import or a restore leaves in place, and applies the checks of an undo to it (../undo/harm.ts).
-// It only warns, because scripts rely on these commands to replace what is there. Hand-written lines are new data, and take nothing back.
+// Tells what an import or a restore leaves in place, and applies the checks of an undo to it
+// (../undo/harm.ts). It only warns, because scripts rely on these commands to replace what is
+// there. Hand-written lines are new data, and take nothing back.
 import { CliError, printWarning, Retries, type Terminal } from '@halley/cli-kit'
 import { bareKey, isOrdered, parseStub, RESERVED_PREFIX } from '@halley/model'
 import { currentOf, releasesAt } from '@halley/project'
@@ -62,14 +63,19 @@ export class Review {
     this.#isSaved = isSaved
   }
 
-  /** Checks a whole file, before anything is stored. @param contents the part of it that is imported */
+  /**
+   * Checks a whole file, before anything is stored.
+   * @param contents the part of it that is imported
+   */
   async checkFile(read: Read, contents: Contents): Promise<void> {
-    // All checks concern instances or ordered objects, so nothing else is worth reading the file again.
+    // All checks concern instances or ordered objects, so nothing else is worth reading the file
+    // again.
     if (!contents.hasOrdered && contents.hashes.size === 0) return
     const { keys, ordered } = this.#options
     for await (const line of read({ keys, ordered })) await this.#note(line, contents)
     const before = await this.#before
-    // Named keys are compared with their partners, if they have any, and looked up in the file's catalog.
+    // Named keys are compared with their partners, if they have any, and looked up in the file's
+    // catalog.
     if (keys.length > 0 && before !== undefined)
       for await (const line of read(
         before.ledger.digests.size > 0 ? { keys: [], ordered: true } : CLASSES
@@ -242,7 +248,10 @@ export class Review {
     return this.#isSaved ? `"halley undo" takes this command back, and ${advice}` : advice
   }
 
-  /** A check may need groups or rights that the import does not, so its failure must not stop the import. */
+  /**
+   * A check may need groups or rights that the import does not, so its failure must not stop the
+   * import.
+   */
   async #attempt<T>(what: string, check: () => Promise<T>): Promise<T | undefined> {
     try {
       return await check()

@@ -1,8 +1,10 @@
-// Imports the messages and webhooks of an export or a backup. They are stored after all objects. The groups' timers and deliveries are paused from the
-// first ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+// Imports the messages and webhooks of an export or a backup. They are stored after all objects.
+// The groups' timers and deliveries are paused from the first ordered object with code until then.
+// Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
 //
-// The id of the pause comes from the export, so a resumed import finds out whether the pause has lasted. If it has not, timers may have sent
-// messages to objects that were missing. The ordered objects are then imported again, which takes back those ticks.
+// The id of the pause comes from the export, so a resumed import finds out whether the pause has
+// lasted. If it has not, timers may have sent messages to objects that were missing. The ordered
+// objects are then imported again, which takes back those ticks.
 
 import { plural, type Retries } from '@halley/cli-kit'
 import { sha256 } from '@halley/model'
@@ -24,7 +26,9 @@ const RAN = 'timers have run since the import was interrupted'
 export interface Resumption {
   /** Whether the source may have ordered objects with timers. */
   readonly hasTimers: boolean
-  /** Is called before objects are imported a second time. Undefined if they must not be replaced. */
+  /**
+   * Is called before objects are imported a second time. Undefined if they must not be replaced.
+   */
   readonly beforeRepeat: (() => Promise<unknown>) | undefined
 }
 
@@ -41,7 +45,10 @@ export class SendsImport {
   readonly #retries: Retries
   readonly #isWhole: boolean
   readonly #resumption: Resumption | undefined
-  /** The waiting and the failed sends, kept in memory until the end. The limits of outboxes bound their number. */
+  /**
+   * The waiting and the failed sends, kept in memory until the end. The limits of outboxes bound
+   * their number.
+   */
   readonly #sends: object[] = []
   readonly #failed: object[] = []
   /** Undefined for lines that were written by hand. */
@@ -78,7 +85,8 @@ export class SendsImport {
       if ('source' in line) {
         this.#source = line.source
         this.#isRaised = false
-        // Even without an ordered object: a lock that was free during the export has had revisions, too.
+        // Even without an ordered object: a lock that was free during the export has had revisions,
+        // too.
         if (line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered))
           await this.#raise()
         continue
@@ -87,7 +95,8 @@ export class SendsImport {
         this.#hasOrdered = true
         await this.#raise()
       }
-      // A send, or an object with code, which may have timers. Its rows come before it, in lines with a `part`.
+      // A send, or an object with code, which may have timers. Its rows come before it, in lines
+      // with a `part`.
       const mayAct =
         'send' in line ||
         ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
@@ -109,7 +118,8 @@ export class SendsImport {
     if (id === undefined) return HeldCut.take(retries, 'import')
     const named = await HeldCut.take(retries, 'import', id, resumption === undefined)
     if (named.isIntact) return named
-    // The pause has lapsed. A further resume must notice that too, so this attempt continues under another id.
+    // The pause has lapsed. A further resume must notice that too, so this attempt continues under
+    // another id.
     const pause = await HeldCut.take(retries, 'import')
     await named.end()
     if (!resumption?.hasTimers) return pause
@@ -123,7 +133,10 @@ export class SendsImport {
     return pause
   }
 
-  /** @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they have received since */
+  /**
+   * @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they
+   *   have received since
+   */
   async finish(hasKept: boolean): Promise<void> {
     const { length } = this.#sends
     const isLeftOut = hasKept || !this.#pause
@@ -133,7 +146,8 @@ export class SendsImport {
         `left out ${plural(length, 'send')} (messages and webhooks that waited), because only a part of the objects was imported`
       )
     } else if (length > 0) this.counts.sends = await this.#store(this.#sends)
-    // Failed sends are stored after a partial import too, because none is sent before an operator resends it.
+    // Failed sends are stored after a partial import too, because none is sent before an operator
+    // resends it.
     if (this.#failed.length > 0) this.counts.failedSends = await this.#store(this.#failed)
     if ((await this.#pause?.end()) === false)
       this.flaws.add(

@@ -1,7 +1,9 @@
-// For `halley import` and `halley restore`: sends the objects of an export or a backup to a node, several at a time. If that fails or is
-// interrupted, the error says where to resume.
-// Besides objects, the input has waiting sends, and remarks: the revisions of its source, or why it is not whole (a flaw). `SendsImport` takes both out, pauses
-// timers and deliveries, and stores the sends last. If timers have run before an import is resumed, the ordered objects are stored again (`isRepeating`).
+// For `halley import` and `halley restore`: sends the objects of an export or a backup to a node,
+// several at a time. If that fails or is interrupted, the error says where to resume.
+// Besides objects, the input has waiting sends, and remarks: the revisions of its source, or why it
+// is not whole (a flaw). `SendsImport` takes both out, pauses timers and deliveries, and stores the
+// sends last. If timers have run before an import is resumed, the ordered objects are stored again
+// (`isRepeating`).
 
 import {
   asJson,
@@ -42,7 +44,10 @@ export function isRowsPart(line: object): boolean {
 export interface Selection extends Pick<ObjectOptions, 'ordered'> {
   /** Only the objects with these keys; none means all. */
   readonly keys: readonly string[]
-  /** With `ordered`: objects whose keys lack this prefix are not needed, if leaving them out saves reading. */
+  /**
+   * With `ordered`: objects whose keys lack this prefix are not needed, if leaving them out saves
+   * reading.
+   */
   readonly prefix?: string
 }
 
@@ -138,7 +143,10 @@ export async function storeObjects(
     )
 }
 
-/** Skips the objects up to this key, if there is one. @param isRepeating whether the ordered objects are wanted all the same */
+/**
+ * Skips the objects up to this key, if there is one.
+ * @param isRepeating whether the ordered objects are wanted all the same
+ */
 export function skipThrough(
   key: string | undefined,
   objects: AsyncIterable<ObjectToStore>,
@@ -170,7 +178,10 @@ class Upload {
   readonly #batches: Batches
   readonly #onKept: StoreOptions['onKept']
   readonly #inFlight = new Map<string, Promise<void>>()
-  /** For each object that is in flight or has failed, in the order of the input: the key before it, after which an import would resume. */
+  /**
+   * For each object that is in flight or has failed, in the order of the input: the key before it,
+   * after which an import would resume.
+   */
   readonly #unfinished = new Map<ObjectToStore, string | undefined>()
   #bytes = 0
   #last: string | undefined
@@ -193,7 +204,8 @@ class Upload {
     const inFlight = this.#inFlight
     try {
       for await (const object of objects) {
-        // Of two lines with one key the later one wins, and the parts of an object's rows keep their order.
+        // Of two lines with one key the later one wins, and the parts of an object's rows keep
+        // their order.
         if (inFlight.has(object.key)) await this.#drain()
         if (this.#failure !== undefined) break
         this.#unfinished.set(object, this.#last)
@@ -207,7 +219,10 @@ class Upload {
     if (this.#failure !== undefined) throw this.#failure.error
   }
 
-  /** Waits for all objects in flight. Those of the next batch then share its messages and disk syncs. */
+  /**
+   * Waits for all objects in flight. Those of the next batch then share its messages and disk
+   * syncs.
+   */
   async #drain(): Promise<void> {
     this.#batches.flush()
     await Promise.all(this.#inFlight.values())

@@ -1,16 +1,20 @@
-// Decides what an undo does with waiting messages (its "books"), so that none is lost or takes effect twice. An undo returns some objects to a save
-// (saves.ts): they "go back", and the others "stay". A save is a consistent snapshot, so among the objects that go back it is enough to restore their
-// waiting sends. A message that waited between one of them and an object that stays may have been delivered since:
+// Decides what an undo does with waiting messages (its "books"), so that none is lost or takes
+// effect twice. An undo returns some objects to a save (saves.ts): they "go back", and the others
+// "stay". A save is a consistent snapshot, so among the objects that go back it is enough to
+// restore their waiting sends. A message that waited between one of them and an object that stays
+// may have been delivered since:
 //
 //   goes back    the message since     so
 //   sender       still waits           it waits again
-//   sender       was cancelled         it waits again. The import has noted that in its save, or nothing has reached the class
+//   sender       was cancelled         it waits again. The import has noted that in its save, or
+//                                      nothing has reached the class
 //   sender       was answered          it returns with its answer, for onAnswer
 //   receiver     took effect           it is delivered again, and the sender is not told
 //
-// Of messages after the save, only the classes at both ends are known: the partners (partners.ts). Such a message cannot have mattered to an instance
-// that has not changed. So this file also compares the partners' instances that stay with the save, and reports those that differ.
-// Keys are "marked" if they have the prefix of ordered keys (`orderedKey`).
+// Of messages after the save, only the classes at both ends are known: the partners (partners.ts).
+// Such a message cannot have mattered to an instance that has not changed. So this file also
+// compares the partners' instances that stay with the save, and reports those that differ. Keys are
+// "marked" if they have the prefix of ordered keys (`orderedKey`).
 import { createHash, type Hash } from 'node:crypto'
 import type { Retries } from '@halley/cli-kit'
 import { bareKey, orderedKey } from '@halley/model'
@@ -22,9 +26,15 @@ import { classOf, type Exported, type Line, markedKeyOf } from './classes.ts'
 export interface Books {
   /** The sends to store after the objects. */
   readonly sends: readonly ExportedSend[]
-  /** The marked keys that go back and have sends waiting. A deleted sender's have to be cancelled too. */
+  /**
+   * The marked keys that go back and have sends waiting. A deleted sender's have to be cancelled
+   * too.
+   */
   readonly senders: readonly string[]
-  /** The marked keys of partners that stay, and may have exchanged messages with the others since the save. */
+  /**
+   * The marked keys of partners that stay, and may have exchanged messages with the others since
+   * the save.
+   */
   readonly atRisk: readonly string[]
   /** The marked keys of runs that go back, and have changed since the save. */
   readonly rewound: readonly string[]
@@ -35,7 +45,9 @@ export interface Sides {
   goesBack(key: string): boolean
   /** The workflows whose runs may go back. */
   readonly workflows: readonly string[]
-  /** The classes that are not partners, so that no message of those that go back has reached them. */
+  /**
+   * The classes that are not partners, so that no message of those that go back has reached them.
+   */
   readonly unreached?: readonly string[]
   /** The ids of the messages that an import has cancelled. */
   readonly cancelled?: ReadonlySet<string> | undefined
@@ -43,7 +55,10 @@ export interface Sides {
   readonly staying: readonly string[]
 }
 
-/** Ends the id of a message that is delivered again. Its sender may still have the first one, with the answer. */
+/**
+ * Ends the id of a message that is delivered again. Its sender may still have the first one, with
+ * the answer.
+ */
 const AGAIN = '-again'
 
 /** Compares a save with the cluster. @param hasSenders instances of an ordered class go back */
@@ -87,7 +102,8 @@ export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
       return settled(send, now.sends.get(send.send), goesBack(send.from))
     return goesBack(send.from) ? [send] : []
   })
-  // A partner may have exchanged messages if it has changed, if a message has reached it since the save, or if it has sent a new one.
+  // A partner may have exchanged messages if it has changed, if a message has reached it since the
+  // save, or if it has sent a new one.
   const arrived = waited.filter((send) => isInFlight(send) && !isInFlight(now.sends.get(send.send)))
   const sentSince = [...now.sends].flatMap(([id, send]) =>
     isInFlight(send) && !saved.sends.has(id.replace(AGAIN, '')) ? send : []
@@ -116,7 +132,8 @@ export function isInFlight(send: ExportedSend | undefined): boolean {
 
 /**
  * What to store for a message of which only one end goes back.
- * @param since the same message now. Undefined if it has left the outbox without a trace, which means that it took effect
+ * @param since the same message now. Undefined if it has left the outbox without a trace, which
+ *   means that it took effect
  */
 function settled(
   send: ExportedSend,
@@ -132,7 +149,9 @@ function settled(
     : [{ ...send, send: send.send.replace(AGAIN, '') + AGAIN, wantsAnswer: false }]
 }
 
-/** The sends in the lines of an export, and a digest of the state and rows of some ordered objects. */
+/**
+ * The sends in the lines of an export, and a digest of the state and rows of some ordered objects.
+ */
 export class Ledger {
   /** By their ids, without the prefix that an export gives to those of failed sends. */
   readonly sends = new Map<string, ExportedSend>()
@@ -150,7 +169,10 @@ export class Ledger {
     else if ('send' in line) this.#add(line.send)
   }
 
-  /** Adds all present sends and the instances of these classes, by an export that is written nowhere. */
+  /**
+   * Adds all present sends and the instances of these classes, by an export that is written
+   * nowhere.
+   */
   async addCluster(classes: readonly string[], retries: Retries): Promise<void> {
     const part = { has: () => true, classes }
     await new Collector(retries, true, part).collect({
@@ -166,7 +188,8 @@ export class Ledger {
     if (!this.#isWanted(key)) return
     const { value, rows } = line as Partial<Exported>
     const hash = this.#unfinished.get(key) ?? createHash('sha256')
-    // The connections of a room are exported among the rows, but are no part of the state. Malformed rows are for the node to refuse.
+    // The connections of a room are exported among the rows, but are no part of the state.
+    // Malformed rows are for the node to refuse.
     for (const row of Array.isArray(rows) ? rows : [])
       if (row?.connection === undefined) hash.update(JSON.stringify(row))
     if (isRowsPart(line)) return void this.#unfinished.set(key, hash)

@@ -1,13 +1,17 @@
-// Returns some classes, or some keys, to their state in a save or a backup, for `halley undo` and `halley restore --class`:
+// Returns some classes, or some keys, to their state in a save or a backup, for `halley undo` and
+// `halley restore --class`:
 //
 //   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
 //
-// The hold (hold.ts) stops the calls of the classes, and the pause (../export/cut.ts) their timers and sends.
-// If objects were written while the user was being asked, the user is asked again, with the second plan.
-// Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
+// The hold (hold.ts) stops the calls of the classes, and the pause (../export/cut.ts) their timers
+// and sends. If objects were written while the user was being asked, the user is asked again, with
+// the second plan. Nothing changes before the step "code". From there on each step is idempotent,
+// so the same command finishes one that has failed.
 //
-// A save is the export that a deploy, a removal, an import or a restore makes of what it will change (saves.ts). Its partners are the classes
-// that it includes because of their messages. A plan's `books` say what becomes of waiting messages, and its `risk` why some may be lost or repeated.
+// A save is the export that a deploy, a removal, an import or a restore makes of what it will
+// change (saves.ts). Its partners are the classes that it includes because of their messages. A
+// plan's `books` say what becomes of waiting messages, and its `risk` why some may be lost or
+// repeated.
 
 import {
   CliError,
@@ -49,7 +53,10 @@ export interface BringBackOptions extends SaveOptions {
   readonly force?: boolean
 }
 
-/** The disk space that an object may need, as a multiple of its size: it is written to a log, and to pages that are only partly full. */
+/**
+ * The disk space that an object may need, as a multiple of its size: it is written to a log, and to
+ * pages that are only partly full.
+ */
 const ROOM_FACTOR = 3
 
 export function withQuestion(command: Command, note = ''): Command {
@@ -108,16 +115,19 @@ export async function bringBack(
   await checkImport(linesOf(wanted, first), contents, retries, options)
   const { action } = wanted
   const done = await holding(classesThatGoBack(first), retries, warn, async (renewHold) => {
-    // The hold does not cover single objects, so each is replaced only if its context still matches; one that has changed is `kept`.
-    // `wanted.save` is the save that is brought back, and `own` the new one, by which this command can be undone in turn.
+    // The hold does not cover single objects, so each is replaced only if its context still
+    // matches; one that has changed is `kept`. `wanted.save` is the save that is brought back, and
+    // `own` the new one, by which this command can be undone in turn.
     const contexts = await contextsOf(first, retries)
     const own = await saveFirst(action, scope, options, terminal)
-    // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
+    // Otherwise a timer or a message of an instance that is about to be replaced could change one
+    // that is back already.
     const pause = first.hasOutboxes ? await HeldCut.take(retries, 'import') : undefined
     const paused: string[] = []
     let plan: Plan
     try {
-      // Instances may have upgraded and messages arrived since the first plan. Both are paused now, so that the second plan stays valid.
+      // Instances may have upgraded and messages arrived since the first plan. Both are paused now,
+      // so that the second plan stays valid.
       for await (const name of pauseRollouts(wanted, first, retries)) paused.push(name)
       plan = await planOf(wanted, contents, options, retries)
       if (options.yes) showAndCheck(plan)
@@ -164,7 +174,8 @@ export async function bringBack(
       return plan
     } catch (error) {
       await pause?.end()
-      // An import's error advises to resume with --after, which this command lacks. So its cause is reported instead.
+      // An import's error advises to resume with --after, which this command lacks. So its cause is
+      // reported instead.
       const isOfImport =
         error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
       const advice = `the ${action} is not finished; run the same command again`
@@ -204,7 +215,9 @@ function classesThatGoBack({ classes, code, keys, present }: Plan): string[] {
   return [...new Set(views.map(({ name }) => name))]
 }
 
-/** The objects that go back, and their failed sends. The sends that wait are in the plan's books. */
+/**
+ * The objects that go back, and their failed sends. The sends that wait are in the plan's books.
+ */
 async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<Line> {
   for await (const line of lines()) {
     if ('object' in line && !goesBack(markedKeyOf(line.object))) continue
@@ -213,7 +226,10 @@ async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<L
   }
 }
 
-/** Pauses the rollouts that could still reach spared instances (those that the undo leaves alone), and yields the names of their classes. */
+/**
+ * Pauses the rollouts that could still reach spared instances (those that the undo leaves alone),
+ * and yields the names of their classes.
+ */
 async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retries: Retries) {
   for (const { name, isPaused } of present) {
     const hasSpared = classes.some(

@@ -1,7 +1,9 @@
-// Reads the classes in an export or a backup, and deploys their earlier code again for an undo or a restore.
+// Reads the classes in an export or a backup, and deploys their earlier code again for an undo or a
+// restore.
 //
-// A restored instance names the version that it had. Left like that, it would upgrade to the latest one again, through the very onUpgrade
-// that may have spoilt it. So the earlier code is deployed first, as a new version, and the instances are stored with that number.
+// A restored instance names the version that it had. Left like that, it would upgrade to the latest
+// one again, through the very onUpgrade that may have spoilt it. So the earlier code is deployed
+// first, as a new version, and the instances are stored with that number.
 import { setTimeout } from 'node:timers/promises'
 import {
   ask,
@@ -71,7 +73,10 @@ export function sourceHashOf(markedKey: string): string {
 
 /** What one pass over an export or a backup finds. */
 export class Contents {
-  /** The keys of the objects, without Halley's own. Ordered keys are marked with their prefix (`orderedKey`). */
+  /**
+   * The keys of the objects, without Halley's own. Ordered keys are marked with their prefix
+   * (`orderedKey`).
+   */
   readonly keys = new Set<string>()
   /** For each class, the hashes of the code that its instances have. */
   readonly hashes = new Map<string, Set<string>>()
@@ -166,7 +171,10 @@ export class Contents {
   }
 }
 
-/** Whether a run with this state continues, or can be resumed (sandbox/src/guest/workflows/formats.d.ts). */
+/**
+ * Whether a run with this state continues, or can be resumed
+ * (sandbox/src/guest/workflows/formats.d.ts).
+ */
 function isUnfinished(value: unknown): boolean {
   const { state, cleanupError } = Object(value)
   return state === 'cancelled'
@@ -174,12 +182,18 @@ function isUnfinished(value: unknown): boolean {
     : ['running', 'waiting', 'failed'].includes(state)
 }
 
-/** The versions in a line. They may be malformed, because a file may be written by hand; the node refuses those. */
+/**
+ * The versions in a line. They may be malformed, because a file may be written by hand; the node
+ * refuses those.
+ */
 export function versionsOf(object: Exported): readonly ({ readonly code?: string } | null)[] {
   return Array.isArray(object.versions) ? object.versions : [object]
 }
 
-/** The source with this hash, or undefined if it is incomplete. A large one is stored in pieces, and its own key holds their number. */
+/**
+ * The source with this hash, or undefined if it is incomplete. A large one is stored in pieces, and
+ * its own key holds their number.
+ */
 async function joined(
   hash: string,
   get: (key: string) => Promise<Exported | undefined>
@@ -223,7 +237,10 @@ export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<Cl
   return (await retries.ask<ClassList>({ method: 'GET', path: '/v1/classes' })).body.classes
 }
 
-/** The versions that instances get. During a canary, `percent` of them get the latest and the others `stable`. A paused rollout gives out only `stable`. */
+/**
+ * The versions that instances get. During a canary, `percent` of them get the latest and the others
+ * `stable`. A paused rollout gives out only `stable`.
+ */
 export function targetsOf(view: ClassView): VersionView[] {
   const latest = view.versions.at(-1) as VersionView
   const stable = view.versions.findLast(({ version }) => version === view.stable)
@@ -231,7 +248,10 @@ export function targetsOf(view: ClassView): VersionView[] {
   return stable !== undefined && view.percent < 100 ? [stable, latest] : [latest]
 }
 
-/** Whether the present class (`other`) gives out the same code in the same shares as the saved one, so that nothing has to be deployed. */
+/**
+ * Whether the present class (`other`) gives out the same code in the same shares as the saved one,
+ * so that nothing has to be deployed.
+ */
 export function hasSameCode(one: ClassView, other: ClassView | undefined): boolean {
   const codeOf = (view: ClassView) =>
     `${view.isPaused ? 100 : view.percent} ${targetsOf(view).map(({ hash }) => hash)}`
@@ -269,7 +289,10 @@ export async function bringBackCode(
   }
 }
 
-/** Gives each instance whose code is deployed now the present number of that code, so that it does not upgrade. */
+/**
+ * Gives each instance whose code is deployed now the present number of that code, so that it does
+ * not upgrade.
+ */
 export async function* renumbered(
   lines: AsyncIterable<Line>,
   classes: readonly ClassView[]

@@ -1,8 +1,10 @@
-// The checks that all ways back share: undo, restore, import and rollback. Taking back only a part of an application can do three kinds of harm:
+// The checks that all ways back share: undo, restore, import and rollback. Taking back only a part
+// of an application can do three kinds of harm:
 //
 //   a transfer breaks     one end of a message goes back, and the other stays (books.ts)
 //   a run repeats steps   its journal goes back, and the outside world does not
-//   a list gets shorter   code and state come from different times, so an instance fails to upgrade, or no longer fits an index
+//   a list gets shorter   code and state come from different times, so an instance fails to
+//                         upgrade, or no longer fits an index
 import {
   CliError,
   classPath,
@@ -39,7 +41,10 @@ export function brokenTransfers({ atRisk }: Books, advice: string): string[] {
 
 const NAMED_RUNS = 50
 
-/** Even an empty cluster cannot know what the runs have done since. @param unfinished the keys of the runs that continue, or can be resumed */
+/**
+ * Even an empty cluster cannot know what the runs have done since.
+ * @param unfinished the keys of the runs that continue, or can be resumed
+ */
 export function movedOn(workflows: readonly string[], unfinished: readonly string[]): string[] {
   if (workflows.length === 0) return []
   const warning = `the outside world has moved on since the runs of ${workflows.join(', ')} were saved. A run that began later and is started again may repeat a payment, unless its code makes the Idempotency-Key from its own data`
@@ -60,8 +65,9 @@ export function repeatedSteps({ rewound }: Books): string[] {
 }
 
 /**
- * Follows the sweeps of classes whose code or instances have gone back without the other, and reports the instances that do not fit.
- * The command has succeeded by now, so a failure of this check is only a warning too.
+ * Follows the sweeps of classes whose code or instances have gone back without the other, and
+ * reports the instances that do not fit. The command has succeeded by now, so a failure of this
+ * check is only a warning too.
  */
 export async function misfits(
   views: readonly ClassView[],

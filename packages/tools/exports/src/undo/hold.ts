@@ -1,14 +1,17 @@
-// Holds back the calls of some classes while an undo replaces their instances, so that no write is acknowledged and then overwritten.
+// Holds back the calls of some classes while an undo replaces their instances, so that no write is
+// acknowledged and then overwritten.
 //
-// The hold is a lease, and ends by itself if the command is killed or paused. The nodes fence off a command that has lost it: they refuse to
-// renew a hold that has run out, and to replace an instance whose class is not held.
+// The hold is a lease, and ends by itself if the command is killed or paused. The nodes fence off a
+// command that has lost it: they refuse to renew a hold that has run out, and to replace an
+// instance whose class is not held.
 import { CliError, classPath, type Retries } from '@halley/cli-kit'
 
 const LEASE_MS = 60_000
 const RENEW_MS = 15_000
 
 /**
- * Runs `work` during the hold. It may call `renew`, as it must for a class that it has just created.
+ * Runs `work` during the hold. It may call `renew`, as it must for a class that it has just
+ * created.
  * @param warn is told if the hold could not be renewed or ended
  * @throws CliError
  */

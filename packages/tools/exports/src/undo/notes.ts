@@ -1,5 +1,6 @@
-// The notes that warn where an undo does something other than "take back my last deploy". Not every deploy makes a save, so the latest save may be older
-// than the latest deploy. And a save may have been made when bad code had run already.
+// The notes that warn where an undo does something other than "take back my last deploy". Not every
+// deploy makes a save, so the latest save may be older than the latest deploy. And a save may have
+// been made when bad code had run already.
 import { latestVersion } from '@halley/cli-kit'
 import type { ClassView, VersionView } from 'halley'
 import { type Contents, hasSameCode, targetsOf } from './classes.ts'
@@ -35,7 +36,8 @@ function stayingDeploy(
   at: number
 ): string[] {
   const { name, versions } = now
-  // The save of an import may lack the catalog. Only then do two machines' clocks have to be compared.
+  // The save of an import may lack the catalog. Only then do two machines' clocks have to be
+  // compared.
   const saved = contents.classNamed(name)
   const then = contents.hasClasses
     ? saved?.versions.at(-1)
@@ -62,7 +64,10 @@ function furtherDeploy(saved: ClassView, now: ClassView): string[] {
   ]
 }
 
-/** For a rollout that was paused or replaced before the save. Its code does not return, but its changes are in the save. */
+/**
+ * For a rollout that was paused or replaced before the save. Its code does not return, but its
+ * changes are in the save.
+ */
 function earlierHarm(saved: ClassView, contents: Contents): string[] {
   const isLeft = ({ version, hash }: VersionView): boolean =>
     version > saved.stable &&

@@ -1,9 +1,11 @@
-// Finds the partners of a class, for an undo: the classes and workflows with which it exchanges messages, directly or through others.
-// A transfer by message, as of money, changes both its ends. So it survives an undo only if both ends are restored, or neither has changed.
+// Finds the partners of a class, for an undo: the classes and workflows with which it exchanges
+// messages, directly or through others. A transfer by message, as of money, changes both its ends.
+// So it survives an undo only if both ends are restored, or neither has changed.
 //
-// The groups count the messages between classes, and an undo goes by the counts that have changed since its
-// save. The code is read only where there are no counts to compare: to choose what a save should hold for
-// `--all`, and for a backup or a save without counts. In doubt, two classes are then partners.
+// The groups count the messages between classes, and an undo goes by the counts that have changed
+// since its save. The code is read only where there are no counts to compare: to choose what a save
+// should hold for `--all`, and for a backup or a save without counts. In doubt, two classes are
+// then partners.
 import { CliError, isTransient, type Retries } from '@halley/cli-kit'
 import type { ClassView } from 'halley'
 import { deployedSource } from './classes.ts'
@@ -59,7 +61,10 @@ export function possibleLinks(versions: readonly ClassCode[]): string[][] {
   )
 }
 
-/** The pairs that have ever exchanged messages, or whose code could. @param coming code that is about to be deployed */
+/**
+ * The pairs that have ever exchanged messages, or whose code could.
+ * @param coming code that is about to be deployed
+ */
 export async function knownLinks(
   present: readonly ClassView[],
   traffic: Traffic | undefined,
@@ -97,7 +102,10 @@ function mailOf({ code, ...version }: ClassCode): Mail {
   }
 }
 
-/** True if either side names the other. A send whose receiver is computed may go to any class that could take it. */
+/**
+ * True if either side names the other. A send whose receiver is computed may go to any class that
+ * could take it.
+ */
 function maySend(sender: Mail, receiver: Mail): boolean {
   if (receiver.senders.includes(`"${sender.name}"`)) return true
   return sender.sends.some(({ call, to }) => {

@@ -1,9 +1,13 @@
-// Plans an undo or a restore of classes, and describes the plan for the user. Nothing here changes the cluster.
-// What "goes back" returns to its state in the save (saves.ts) or the backup. A "marked" key has the prefix of ordered keys, if its object is ordered.
+// Plans an undo or a restore of classes, and describes the plan for the user. Nothing here changes
+// the cluster. What "goes back" returns to its state in the save (saves.ts) or the backup. A
+// "marked" key has the prefix of ordered keys, if its object is ordered.
 //
-//   partner   a class or workflow that exchanges messages with one that goes back, directly or through others. A link is one such pair
-//   spared    an instance that the undo leaves alone, such as one that never had the deployed version
-//   books     the waiting sends that have to be stored again, and the partners' instances that stay although they may have exchanged messages (`atRisk`)
+//   partner   a class or workflow that exchanges messages with one that goes back, directly or
+//             through others. A link is one such pair
+//   spared    an instance that the undo leaves alone, such as one that never had the deployed
+//             version
+//   books     the waiting sends that have to be stored again, and the partners' instances that stay
+//             although they may have exchanged messages (`atRisk`)
 
 import {
   CliError,
@@ -48,8 +52,9 @@ export interface Wanted {
   /** The classes whose code and instances go back. */
   readonly classes: readonly string[]
   /**
-   * The export that a command took before its change. Absent for a backup, which has all classes. Its `about` has that command (`action`), the classes
-   * of which only the `code` has changed, the counts of messages (`traffic`), and why its sends may disagree with its objects (`flaw`).
+   * The export that a command took before its change. Absent for a backup, which has all classes.
+   * Its `about` has that command (`action`), the classes of which only the `code` has changed, the
+   * counts of messages (`traffic`), and why its sends may disagree with its objects (`flaw`).
    */
   readonly save?: Save
   /** The saves that were made after it. */
@@ -79,8 +84,8 @@ export interface Plan {
 }
 
 /**
- * Works out, in this order: the partners (partners.ts), the classes whose code goes back, the instances that go back (scope.ts), the sends (books.ts),
- * and the risk to messages.
+ * Works out, in this order: the partners (partners.ts), the classes whose code goes back, the
+ * instances that go back (scope.ts), the sends (books.ts), and the risk to messages.
  * @throws CliError KEY_ABSENT, FILE_INVALID, CONFLICT, NOT_OWNER
  */
 export async function planOf(
@@ -127,7 +132,8 @@ export async function planOf(
     checkKind(view, now(view.name))
   }
 
-  // Only an undo without --all spares instances. `before` are those that an earlier attempt at it has spared.
+  // Only an undo without --all spares instances. `before` are those that an earlier attempt at it
+  // has spared.
   const sparing =
     save === undefined || options.all
       ? undefined
@@ -168,7 +174,8 @@ export async function planOf(
     warnings: movedOn([...new Set(workflows)].sort(), runs.sort()),
     hasOutboxes: senders.length + books.sends.length > 0,
     absent: [...keys].filter((key) => !contents.keys.has(key)),
-    // An undo also restores the earlier page, because the new one would call methods that the earlier code lacks.
+    // An undo also restores the earlier page, because the new one would call methods that the
+    // earlier code lacks.
     release: wanted.action === 'undo' ? await earlierRelease(options, code) : undefined,
     notes: [
       ...(save ? notesOf(save, wanted.later ?? [], contents, code, present) : []),
@@ -178,7 +185,10 @@ export async function planOf(
   }
 }
 
-/** The pairs of classes that have exchanged messages since the save. Without counts, those whose code since then may have. */
+/**
+ * The pairs of classes that have exchanged messages since the save. Without counts, those whose
+ * code since then may have.
+ */
 async function linksOf(
   counted: Traffic | undefined,
   contents: Contents,
@@ -218,7 +228,10 @@ function riskOf(books: Books, mayGoBack: (name: string) => boolean): string | un
   return brokenTransfers(books, advice)[0]
 }
 
-/** @throws CliError CONFLICT if the name has gone to a class whose instances cannot take the earlier code */
+/**
+ * @throws CliError CONFLICT if the name has gone to a class whose instances cannot take the earlier
+ *   code
+ */
 function checkKind(saved: ClassView, now: ClassView | undefined): void {
   if (now === undefined || now.state === 'removing') return
   if (now.ordered === saved.ordered && now.isWorkflow === saved.isWorkflow) return
@@ -226,7 +239,9 @@ function checkKind(saved: ClassView, now: ClassView | undefined): void {
   throw new CliError('CONFLICT', message)
 }
 
-/** @throws CliError KEY_ABSENT, FILE_INVALID unless all that is needed for these classes is there */
+/**
+ * @throws CliError KEY_ABSENT, FILE_INVALID unless all that is needed for these classes is there
+ */
 async function savedClasses(contents: Contents, names: readonly string[]): Promise<ClassView[]> {
   if (names.length > 0 && contents.flaws.length > 0) {
     const message = `instances that are missing there would be deleted, so nothing was changed: ${contents.flaws.join('; ')}`

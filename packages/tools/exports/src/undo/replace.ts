@@ -1,9 +1,11 @@
-// Replaces and deletes the objects of an undo, without overwriting a write that was acknowledged meanwhile. The hold (hold.ts) stops neither
-// deletions nor objects without a class. So each replacement has a condition: an instance must not have been deleted since the start of the undo,
+// Replaces and deletes the objects of an undo, without overwriting a write that was acknowledged
+// meanwhile. The hold (hold.ts) stops neither deletions nor objects without a class. So each
+// replacement has a condition: an instance must not have been deleted since the start of the undo,
 // and any other object must not have changed.
 //
-// An undo returns objects to their state in an earlier export. The plan says which keys go back, `contents` what the export has, and the hold keeps calls
-// from their classes meanwhile. An object that goes back and is not in the export is deleted.
+// An undo returns objects to their state in an earlier export. The plan says which keys go back,
+// `contents` what the export has, and the hold keeps calls from their classes meanwhile. An object
+// that goes back and is not in the export is deleted.
 import { hasCode, objectPath, Retries, type Terminal, unless, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, isOwned } from '@halley/model'
@@ -12,7 +14,10 @@ import { type Contents, deployedClasses, type Line, markedKeyOf, renumbered } fr
 import type { Plan } from './plan.ts'
 import { instancesOf, isInstanceOf } from './scope.ts'
 
-/** The `ifMatch` of each key, which is marked with its prefix (`orderedKey`) if it is ordered: a context, `*` for any, or null for an object that is absent. */
+/**
+ * The `ifMatch` of each key, which is marked with its prefix (`orderedKey`) if it is ordered: a
+ * context, `*` for any, or null for an object that is absent.
+ */
 type Contexts = ReadonlyMap<string, string | null>
 
 /** Objects that are inspected or deleted at the same time. */
@@ -21,7 +26,10 @@ const CONCURRENCY = 64
 /** The lifetime of the value that stands in for an object until it is deleted. */
 const ERASED_MS = 600_000
 
-/** The conditions of the plan's single objects. An owned key needs none, because an import only adds to its entries. */
+/**
+ * The conditions of the plan's single objects. An owned key needs none, because an import only adds
+ * to its entries.
+ */
 export async function contextsOf({ keys, present }: Plan, retries: Retries): Promise<Contexts> {
   const contexts = new Map<string, string | null>()
   await forEach([...keys], async (key) => {
@@ -84,7 +92,8 @@ export async function replaceObjects(
 }
 
 /**
- * Deletes an object without running onDelete, which could refuse or send. It first becomes a plain value, which expires if the command is killed.
+ * Deletes an object without running onDelete, which could refuse or send. It first becomes a plain
+ * value, which expires if the command is killed.
  * @returns false if it does not meet `ifMatch`
  */
 async function erase(

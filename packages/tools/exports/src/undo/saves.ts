@@ -1,11 +1,15 @@
-// Saves what a deploy, a removal, an import or a restore is about to change, for `halley undo`. A save is a folder at the machine of the
-// command:
+// Saves what a deploy, a removal, an import or a restore is about to change, for `halley undo`. A
+// save is a folder at the machine of the command:
 //
-//   2026-05-01T03-00-00-000Z-deploy/objects.jsonl   an export of the objects in its scope and of their partners (partners.ts), with the
-//                                                   catalog and the code of their classes
-//                                   keys.jsonl      for an import: the keys that it writes. Those that the export lacks were absent
-//                                   spared.json     the keys of the instances that an undo has left alone (scope.ts)
-//                                   cancelled.json  the ids of the messages that an import has cancelled (../import/cancelled.ts)
+//   2026-05-01T03-00-00-000Z-deploy/objects.jsonl   an export of the objects in its scope and of
+//                                                   their partners (partners.ts), with the catalog
+//                                                   and the code of their classes
+//                                   keys.jsonl      for an import: the keys that it writes. Those
+//                                                   that the export lacks were absent
+//                                   spared.json     the keys of the instances that an undo has left
+//                                                   alone (scope.ts)
+//                                   cancelled.json  the ids of the messages that an import has
+//                                                   cancelled (../import/cancelled.ts)
 //                                   about.json      written last, so a folder without it is no save
 import { appendFileSync, existsSync } from 'node:fs'
 import { access, constants, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
@@ -51,7 +55,10 @@ export interface SaveOptions extends NodeOptions {
   readonly save?: boolean
 }
 
-/** What a command changes, and an undo therefore brings back. Ordered keys have their prefix (`orderedKey`). */
+/**
+ * What a command changes, and an undo therefore brings back. Ordered keys have their prefix
+ * (`orderedKey`).
+ */
 export interface Scope {
   /** The classes whose code and instances change. */
   readonly classes: readonly ClassView[]
@@ -207,7 +214,8 @@ async function clusterOf({ node }: NodeOptions, retries: Retries): Promise<strin
 }
 
 /**
- * Resolves to undefined with --no-save, and if the nodes do not hand out all their objects, as those without a secret may not.
+ * Resolves to undefined with --no-save, and if the nodes do not hand out all their objects, as
+ * those without a secret may not.
  * @throws CliError FILE_UNWRITABLE, and those of the node; nothing is left behind then
  */
 export async function saveFirst(
@@ -246,7 +254,8 @@ export async function saveFirst(
     if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
     if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
     await save.describe({ ...about, objects, partners: namesOf(partners), traffic, flaw })
-    // Scripts parse what import and restore print, so these mention the save only at an interactive terminal.
+    // Scripts parse what import and restore print, so these mention the save only at an interactive
+    // terminal.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
     // Without the name of its save, a further undo goes further back.
     const undo = action === 'undo' ? `halley undo ${save.id}` : 'halley undo'
@@ -265,12 +274,16 @@ export async function saveFirst(
     printWarning(terminal, options, warning)
     return undefined
   }
-  // Old saves stay for now during an undo, which may be about to read the oldest, and during a deploy, which may still be refused.
+  // Old saves stay for now during an undo, which may be about to read the oldest, and during a
+  // deploy, which may still be refused.
   if (action !== 'undo' && action !== 'deploy') await save.discardOldest()
   return save
 }
 
-/** A number that changes with each write to the wanted objects of a scope, as far as the nodes hand them out. */
+/**
+ * A number that changes with each write to the wanted objects of a scope, as far as the nodes hand
+ * them out.
+ */
 export async function digestOf(scope: Scope, isWanted: (key: string) => boolean, retries: Retries) {
   const { part, ordered } = partOf(scope)
   let sum = 0n
@@ -295,10 +308,16 @@ export async function checkWritable(folder: string): Promise<void> {
   }
 }
 
-/** Errors that mean that the nodes do not hand out all objects. The command then continues without a save. */
+/**
+ * Errors that mean that the nodes do not hand out all objects. The command then continues without a
+ * save.
+ */
 export const NEVER_SAVED = ['EXPORT_INCOMPLETE', 'NOT_A_HOME']
 
-/** The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with the save, and may take them back. */
+/**
+ * The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with
+ * the save, and may take them back.
+ */
 async function partnersIn(
   { classes, keys, coming = [] }: Scope,
   retries: Retries
@@ -339,7 +358,10 @@ async function write(file: string, scope: Scope, retries: Retries, terminal: Ter
   }
 }
 
-/** Whether any of a few keys has sends that wait. An import cancels them, and only a listing can save them. */
+/**
+ * Whether any of a few keys has sends that wait. An import cancels them, and only a listing can
+ * save them.
+ */
 async function hasWaitingSends({ keys }: Scope, retries: Retries): Promise<boolean> {
   if (typeof keys !== 'object' || keys.size > FEW_KEYS) return false
   for (const key of keys.values().filter(isOrdered))
@@ -348,8 +370,9 @@ async function hasWaitingSends({ keys }: Scope, retries: Retries): Promise<boole
 }
 
 /**
- * What to export for a scope. `has` selects the objects, and the rest only saves reading: `keys` are fetched one by one, `classes` limits the
- * listing to their instances, and `ordered` to the ordered objects (true) or the always-writable ones (false). Otherwise all objects are read.
+ * What to export for a scope. `has` selects the objects, and the rest only saves reading: `keys`
+ * are fetched one by one, `classes` limits the listing to their instances, and `ordered` to the
+ * ordered objects (true) or the always-writable ones (false). Otherwise all objects are read.
  */
 function partOf(
   { classes, code = [], keys = new Set() }: Scope,

@@ -1,8 +1,11 @@
-// Decides which objects an undo or a restore returns to their saved state. The undo of a deploy spares (leaves alone) the instances that never had its
-// version: those outside a canary, those that a paused rollout has not reached, and those whose upgrade failed.
+// Decides which objects an undo or a restore returns to their saved state. The undo of a deploy
+// spares (leaves alone) the instances that never had its version: those outside a canary, those
+// that a paused rollout has not reached, and those whose upgrade failed.
 //
-// A save is the export that a command takes before it changes something (saves.ts). `contents` describes its objects, `saved` is the class as it was then,
-// and `now` the class in the cluster, if it still exists. `stable` is the version that instances get outside a canary, or while the rollout is paused.
+// A save is the export that a command takes before it changes something (saves.ts). `contents`
+// describes its objects, `saved` is the class as it was then, and `now` the class in the cluster,
+// if it still exists. `stable` is the version that instances get outside a canary, or while the
+// rollout is paused.
 
 import { checkComplete, instancePages, latestVersion, type Retries } from '@halley/cli-kit'
 import { bareKey, isInShare, isOrdered } from '@halley/model'
@@ -12,11 +15,17 @@ import { type Contents, classOf, markedKeyOf, targetsOf } from './classes.ts'
 export interface Sparing {
   /** The save is that of a deploy. Otherwise only `before` is spared. */
   readonly isDeploy: boolean
-  /** The keys that an earlier attempt has spared. Its rollback has given all instances a new version. */
+  /**
+   * The keys that an earlier attempt has spared. Its rollback has given all instances a new
+   * version.
+   */
   readonly before: ReadonlySet<string>
 }
 
-/** What becomes of the instances of one class. The keys of ordered ones have their prefix (`orderedKey`). */
+/**
+ * What becomes of the instances of one class. The keys of ordered ones have their prefix
+ * (`orderedKey`).
+ */
 export interface ClassScope {
   readonly restored: number
   /** The instances that were created since the save. */
@@ -39,7 +48,8 @@ export async function scopeOf(
   const isSpared = (key: string): boolean => {
     if (now === undefined || sparing === undefined) return false
     if (!sparing.isDeploy) {
-      // An undo gives the instances that it spares the code that they have. Other code comes from a later deploy.
+      // An undo gives the instances that it spares the code that they have. Other code comes from a
+      // later deploy.
       const hash = contents.hashOf.get(key)
       const isUntouched =
         hash === undefined || otherVersions(now, key, latestVersion(saved), hash).length === 0
@@ -53,7 +63,8 @@ export async function scopeOf(
     // An instance that is gone is spared only if no other code can have reached it.
     if (version === undefined) return others.length === 0
     if (sparing.before.has(key)) return !others.includes(version)
-    // An instance below all those versions never had them. That is certain only if all nodes answered.
+    // An instance below all those versions never had them. That is certain only if all nodes
+    // answered.
     return others.every((other) => isComplete && other > version)
   }
   const has = (key: string): boolean => isInstanceOf(saved, key) && !isSpared(key)
@@ -67,7 +78,10 @@ export async function scopeOf(
   }
 }
 
-/** The versions above `after` that a rollout has brought to this key, or would have, and whose code is not `hash`. */
+/**
+ * The versions above `after` that a rollout has brought to this key, or would have, and whose code
+ * is not `hash`.
+ */
 function otherVersions(
   now: ClassView,
   key: string,

@@ -1,5 +1,5 @@
-// Makes a deploy undoable, by saving the classes whose onUpgrade is about to change instances. Also finds the classes whose onUpgrade would change the
-// older instances that a file brings.
+// Makes a deploy undoable, by saving the classes whose onUpgrade is about to change instances. Also
+// finds the classes whose onUpgrade would change the older instances that a file brings.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { CliError, Retries, type Terminal, unless } from '@halley/cli-kit'
 import {
@@ -23,9 +23,13 @@ import {
 } from './classes.ts'
 import { checkWritable, NEVER_SAVED, type SaveOptions, saveFirst } from './saves.ts'
 
-/** Whether a class has an onUpgrade; in doubt, yes. It runs the code, as ordered/classes/src/classes/changes.ts does, since the handler may be inherited. */
+/**
+ * Whether a class has an onUpgrade; in doubt, yes. It runs the code, as
+ * ordered/classes/src/classes/changes.ts does, since the handler may be inherited.
+ */
 async function hasOnUpgrade(code: string): Promise<boolean> {
-  // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
+  // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat
+  // their calls.
   if (isWorkflow(code)) return false
   // Loaded only here, so that the other commands start faster.
   const { evaluate } = await import('halley/internal')
@@ -64,7 +68,10 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
   return { classes, code }
 }
 
-/** A node keeps its code if the new one differs only in the bundler's warnings. If it does not hand that code out, the save reports why. */
+/**
+ * A node keeps its code if the new one differs only in the bundler's warnings. If it does not hand
+ * that code out, the save reports why.
+ */
 async function asStored(one: Compiled, view: ClassView, retries: Retries): Promise<Compiled> {
   const hash = view.versions.at(-1)?.hash
   if (hash === undefined || warningsIn(one.code).length === 0) return one
@@ -74,7 +81,10 @@ async function asStored(one: Compiled, view: ClassView, retries: Retries): Promi
     : one
 }
 
-/** For a dry run: checks that the deploy could make its save, and says what that would be. @throws CliError FILE_UNWRITABLE */
+/**
+ * For a dry run: checks that the deploy could make its save, and says what that would be.
+ * @throws CliError FILE_UNWRITABLE
+ */
 export async function trySave(
   all: readonly Compiled[],
   options: DeployOptions,
@@ -89,7 +99,10 @@ export async function trySave(
     terminal.out(`the instances of ${names} would be saved first, in ${options.saves}`)
 }
 
-/** Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the code of all that it changes. */
+/**
+ * Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the
+ * code of all that it changes.
+ */
 export async function undoably<T>(
   all: readonly Compiled[],
   options: DeployOptions,
@@ -115,7 +128,10 @@ export async function undoably<T>(
   return deployed
 }
 
-/** The classes whose present onUpgrade would run on instances from the file, although it had not been deployed when they were written. */
+/**
+ * The classes whose present onUpgrade would run on instances from the file, although it had not
+ * been deployed when they were written.
+ */
 export async function upgradingAgain(
   contents: Contents,
   present: readonly ClassView[],

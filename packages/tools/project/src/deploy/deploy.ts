@@ -1,5 +1,5 @@
-// Deploys several classes and workflows as one application, in three steps. Only the last one stores anything, so a mistake in one file
-// deploys none.
+// Deploys several classes and workflows as one application, in three steps. Only the last one
+// stores anything, so a mistake in one file deploys none.
 //
 //   files ──compileAll──► code ──plan──► what is new, changed or unchanged, and that the node would take it ──apply──► deployed
 
@@ -29,7 +29,8 @@ export interface Deployed extends Compiled {
 
 /**
  * @param chosenName of a single file. Default: each is named after its file
- * @throws CliError CODE_INVALID, FILE_UNREADABLE, FILE_INVALID; with `details.isMisnamed` if a file is no class, or cannot have its name
+ * @throws CliError CODE_INVALID, FILE_UNREADABLE, FILE_INVALID; with `details.isMisnamed` if a file
+ *   is no class, or cannot have its name
  */
 export async function compileAll(
   files: readonly string[],
@@ -56,7 +57,10 @@ export async function compileAll(
   return compiled
 }
 
-/** Whether a deploy would leave the class as it is. A canary's percentage never falls, and a paused version stays paused. */
+/**
+ * Whether a deploy would leave the class as it is. A canary's percentage never falls, and a paused
+ * version stays paused.
+ */
 export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
   return keeps(view, sha256(code), percent)
 }
@@ -66,7 +70,10 @@ function keeps(view: ClassView, hash: string | undefined, percent: number): bool
   return isCurrent && (percent <= view.percent || view.isPaused === true)
 }
 
-/** Finds what is new or changed, and has the node check each such class in a dry run. @throws CliError the first refusal */
+/**
+ * Finds what is new or changed, and has the node check each such class in a dry run.
+ * @throws CliError the first refusal
+ */
 export async function plan(
   all: readonly Compiled[],
   cluster: Cluster,

@@ -1,4 +1,5 @@
-// halley deploy --dry-run: has the node try each upgrade on copies of the real instances, and prints what would change and fail.
+// halley deploy --dry-run: has the node try each upgrade on copies of the real instances, and
+// prints what would change and fail.
 
 import {
   CliError,
@@ -81,7 +82,10 @@ const NOTHING: TriedUpgrade = {
   ...{ differences: [], failures: [], skipped: [], silent: [] }
 }
 
-/** Tries the upgrade on one page of instances after the other, and sums the results. The sum has a `next` if the sample has left instances out. */
+/**
+ * Tries the upgrade on one page of instances after the other, and sums the results. The sum has a
+ * `next` if the sample has left instances out.
+ */
 async function tryAll(
   { name, code }: Plan,
   cluster: Cluster,

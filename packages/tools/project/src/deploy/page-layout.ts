@@ -1,5 +1,5 @@
-// Arranges the files of a project's built web page as the nodes store them: below the page's base path, and with its settings in one more
-// file.
+// Arranges the files of a project's built web page as the nodes store them: below the page's base
+// path, and with its settings in one more file.
 
 import {
   HEADERS_FILE,
@@ -13,7 +13,10 @@ import { baseOf, missingLinks } from '../page-base.ts'
 /** The bytes of each file, by its path. */
 export type Contents = ReadonlyMap<string, Buffer>
 
-/** Matches names that seem to contain a content hash. Only the bundler or the author can be sure, so this only decides whether a note is printed. */
+/**
+ * Matches names that seem to contain a content hash. Only the bundler or the author can be sure, so
+ * this only decides whether a note is printed.
+ */
 const LOOKS_HASHED =
   /(?:^|\/)(?:assets|static|_astro|immutable)\/.*[.-](?=[\w-]*[A-Z\d])(?:[\w-]{8}|[\da-f]{9,64})\.[\w.]{1,12}$/
 

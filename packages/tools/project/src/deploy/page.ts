@@ -1,4 +1,5 @@
-// The page of a project, for `halley deploy` (docs/build/pages.md): builds it, reads its folder, and uploads what the cluster lacks.
+// The page of a project, for `halley deploy` (docs/build/pages.md): builds it, reads its folder,
+// and uploads what the cluster lacks.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -23,8 +24,10 @@ export interface Page {
 }
 
 /**
- * Builds the project's web page, and reads its files. Resolves to undefined if the project has no page.
- * @throws CliError BUILD_FAILED, FILE_INVALID, FILE_UNREADABLE; ModelError VALUE_TOO_LARGE, REQUEST_INVALID
+ * Builds the project's web page, and reads its files. Resolves to undefined if the project has no
+ * page.
+ * @throws CliError BUILD_FAILED, FILE_INVALID, FILE_UNREADABLE; ModelError VALUE_TOO_LARGE,
+ *   REQUEST_INVALID
  */
 export async function buildPage(project: string): Promise<Page | undefined> {
   const { page, build, base } = await settingsOf(project)
@@ -63,10 +66,13 @@ export async function buildPage(project: string): Promise<Page | undefined> {
   }
 }
 
-/** Runs a command. Its output goes to standard error, which leaves standard output to the deploy. */
+/**
+ * Runs a command. Its output goes to standard error, which leaves standard output to the deploy.
+ */
 async function run(command: string, folder: string): Promise<void> {
   const name = Object.keys(process.env).find((one) => one.toUpperCase() === 'PATH') ?? 'PATH'
-  // Puts node_modules/.bin of this folder and all above it on the PATH, as npm does for a script. A workspace's packages lie further up.
+  // Puts node_modules/.bin of this folder and all above it on the PATH, as npm does for a script. A
+  // workspace's packages lie further up.
   const above = resolve(folder).split(sep)
   const bins = above.map((_, at) =>
     [...above.slice(0, above.length - at), 'node_modules', '.bin'].join(sep)
@@ -85,7 +91,10 @@ interface Found extends Pick<PageFile, 'path' | 'bytes'> {
   readonly file: string
 }
 
-/** Lists the files of the page. Hidden ones, such as `.env` and `.DS_Store`, are left out, except for `.well-known`. */
+/**
+ * Lists the files of the page. Hidden ones, such as `.env` and `.DS_Store`, are left out, except
+ * for `.well-known`.
+ */
 async function filesIn(
   folder: string,
   root: string,

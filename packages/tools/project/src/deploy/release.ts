@@ -1,5 +1,6 @@
-// The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded before any class gets new code, and goes live
-// after all have it. So a full disk changes nothing, and a new page never meets an old class.
+// The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded
+// before any class gets new code, and goes live after all have it. So a full disk changes nothing,
+// and a new page never meets an old class.
 
 import {
   ask,
@@ -77,7 +78,10 @@ export interface EarlierRelease {
   readonly hasOtherPage: boolean
 }
 
-/** For an undo: the latest release that has the code to which these classes return. Undefined if that is the current release, or there is none. */
+/**
+ * For an undo: the latest release that has the code to which these classes return. Undefined if
+ * that is the current release, or there is none.
+ */
 export async function earlierRelease(
   target: Target,
   classes: readonly ClassView[]
@@ -101,7 +105,10 @@ export async function earlierRelease(
   return { number: earlier.number, hasOtherPage }
 }
 
-/** Serves the page of that release again. Classes keep the code that they have. Somebody else's releases stay as they are. */
+/**
+ * Serves the page of that release again. Classes keep the code that they have. Somebody else's
+ * releases stay as they are.
+ */
 export async function returnToRelease(target: Target, { number }: EarlierRelease): Promise<void> {
   await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {}).catch(unless('NOT_OWNER'))
 }

@@ -5,7 +5,10 @@ import type { ClassView, TriedUpgrade } from 'halley'
 import { checkNodeGuardsRules } from '../old-data/workflow-rules.ts'
 import type { Cluster } from './deploy.ts'
 
-/** The timeout for a dry run of upgrades. It is long, because one upgrade may take as long as its limits allow. */
+/**
+ * The timeout for a dry run of upgrades. It is long, because one upgrade may take as long as its
+ * limits allow.
+ */
 const TRYING_MS = 600_000
 
 export function remoteClasses(target: Target): Cluster {

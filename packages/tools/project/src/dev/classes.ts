@@ -1,5 +1,5 @@
-// The class side of `halley dev` for an application (serve.ts): deploys the project's classes and workflows, and deploys each again when
-// one of its files is saved.
+// The class side of `halley dev` for an application (serve.ts): deploys the project's classes and
+// workflows, and deploys each again when one of its files is saved.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import {
@@ -70,7 +70,8 @@ export async function keepDeployed(
     return first.promise
   }
   const followNew = async (): Promise<void> => {
-    // `watch` takes a file and watches its folder. With `ofAnyFile`, the file's name does not matter.
+    // `watch` takes a file and watches its folder. With `ofAnyFile`, the file's name does not
+    // matter.
     for (const { path, isFolder } of await placesOf(project))
       if (isFolder) saves.watch(join(path, 'any'))
     for (const file of await codeFilesOf(project)) if (!followed.has(file)) await follow(file)

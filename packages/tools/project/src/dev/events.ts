@@ -1,4 +1,5 @@
-// What `halley dev --json` prints for an application, one line for each event. The plugin for Vite reads them (../vite/plugin.ts).
+// What `halley dev --json` prints for an application, one line for each event. The plugin for Vite
+// reads them (../vite/plugin.ts).
 
 export interface Place {
   /** An absolute path. */

@@ -1,5 +1,5 @@
-// The network of `halley dev`: three real nodes in this process, on loopback. So an application meets replication, quorums and forwarded
-// calls as it will in production.
+// The network of `halley dev`: three real nodes in this process, on loopback. So an application
+// meets replication, quorums and forwarded calls as it will in production.
 import { join } from 'node:path'
 import {
   type CreateNodeOptions,
@@ -45,7 +45,10 @@ export async function startLocalNetwork({
   })
 }
 
-/** Merges the nodes' logs. Lines are numbered by the clock, which these nodes share, so they can be sorted. */
+/**
+ * Merges the nodes' logs. Lines are numbered by the clock, which these nodes share, so they can be
+ * sorted.
+ */
 function logsOf(stores: readonly Pick<ObjectStore, 'logs'>[]): ObjectStore['logs'] {
   return (key, after): Logged => {
     const all = stores.map((store) => store.logs(key, after))

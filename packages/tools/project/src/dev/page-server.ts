@@ -1,12 +1,16 @@
-// Serves the page of an application for `halley dev`, and reloads it when one of its files is saved.
+// Serves the page of an application for `halley dev`, and reloads it when one of its files is
+// saved.
 //
-//   /index.html, /style.css …   the file in `public`, or in the project's folder if that has the index.html
+//   /index.html, /style.css …   the file in `public`, or in the project's folder if that has the
+//                               index.html
 //   /page.js, /page.ts          page.ts or page.js, bundled with its imports
 //   /halley.json                the options for createClient
 //
-// The page's base path and its `_headers` count as they do in a deployed page, except that nothing is cached.
+// The page's base path and its `_headers` count as they do in a deployed page, except that nothing
+// is cached.
 //
-// The project's folder may hold tokens and secrets. So only the usual types of web files are served, and none to other sites.
+// The project's folder may hold tokens and secrets. So only the usual types of web files are
+// served, and none to other sites.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, statSync } from 'node:fs'
@@ -24,7 +28,10 @@ import { baseOf } from '../page-base.ts'
 import { Saves } from '../trial/saved-code.ts'
 import { KEYS_PATH, type SignIn } from './sign-in.ts'
 
-/** The page may lie in the project's own folder, whose other files, such as settings and keys, must not be served. */
+/**
+ * The page may lie in the project's own folder, whose other files, such as settings and keys, must
+ * not be served.
+ */
 const PAGE_FILE =
   /^\.(html?|m?js|css|txt|md|csv|vtt|json|map|webmanifest|xml|wasm|pdf|zip|svg|png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|mp[34]|ogg|wav|webm|glb|gltf)$/
 
@@ -34,8 +41,8 @@ const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 const RELOADER_PATH = /^\/\.halley\/reload-([0-9a-f-]+)\.js$/
 
 /**
- * The script that each page loads. It compares an id that changes with each save, so it also notices a save or a restart that happened
- * while it was disconnected.
+ * The script that each page loads. It compares an id that changes with each save, so it also
+ * notices a save or a restart that happened while it was disconnected.
  */
 const reloader = (buildId: string): string => `
 const connect = () => {
@@ -212,7 +219,10 @@ export class PageServer {
     return { type, body: (await readText(file)) + script }
   }
 
-  /** A source file takes precedence over the output of an earlier build. JavaScript in `public` is served as it is, as in production. */
+  /**
+   * A source file takes precedence over the output of an earlier build. JavaScript in `public` is
+   * served as it is, as in production.
+   */
   #sourceOf(path: string): string | undefined {
     const names = [...['.ts', '.tsx', '.jsx'].map((ending) => path.replace(/\.js$/, ending)), path]
     return names.map((name) => join(this.#folder, name)).find(isFile)
@@ -255,7 +265,10 @@ export class PageServer {
   }
 }
 
-/** Whether another site has sent the request, or has pointed its own name at this machine. Following a link is harmless. */
+/**
+ * Whether another site has sent the request, or has pointed its own name at this machine. Following
+ * a link is harmless.
+ */
 function isForeign({ headers }: IncomingMessage): boolean {
   const { host = '', origin = `http://${host}`, 'sec-fetch-site': site = 'none' } = headers
   if (!/^(?:localhost|127\.0\.0\.1)(?::\d+)?$/i.test(host) || origin !== `http://${host}`)

@@ -1,4 +1,5 @@
-// Turns what happens in `halley dev` into its events (events.ts), with the place in the author's files that each error concerns.
+// Turns what happens in `halley dev` into its events (events.ts), with the place in the author's
+// files that each error concerns.
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { explain, nameOfFile, printableLine, showLogged } from '@halley/cli-kit'
@@ -43,7 +44,10 @@ export class DevEvents {
   }
 }
 
-/** Whether a logged failure is a bug in the author's code. A `Refusal` is none, nor is an error of Halley's generated code, which has no place in a file. */
+/**
+ * Whether a logged failure is a bug in the author's code. A `Refusal` is none, nor is an error of
+ * Halley's generated code, which has no place in a file.
+ */
 function isUnexpected(failure: string): boolean {
   return (
     !/^HANDLER_THREW: \S+ threw Refusal\b/.test(failure) &&
@@ -51,7 +55,9 @@ function isUnexpected(failure: string): boolean {
   )
 }
 
-/** The absolute place of an error. A bundle names its files relative to the folder of its main file. */
+/**
+ * The absolute place of an error. A bundle names its files relative to the folder of its main file.
+ */
 function placeIn(main: string, { file = main, line, column }: Partial<Place>): Place {
   const path = [resolve(dirname(main), file), resolve(file)].find((one) => existsSync(one))
   return path === undefined

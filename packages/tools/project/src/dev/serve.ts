@@ -1,4 +1,5 @@
-// `halley dev` for an application: a network of real nodes with its classes, and a server for its page, all on loopback.
+// `halley dev` for an application: a network of real nodes with its classes, and a server for its
+// page, all on loopback.
 //
 //   browser ──► page server: the files, and halley.json, which names the node
 //           └─► node ◄── a deploy at each save of a class
@@ -92,7 +93,10 @@ export async function serveApp(
   }
 }
 
-/** Says which of the usual ports were taken. Commands and clients would otherwise talk to the program that has them. */
+/**
+ * Says which of the usual ports were taken. Commands and clients would otherwise talk to the
+ * program that has them.
+ */
 function portNotes({ port, nodePort }: AppOptions, pagePort: number, node: string): string[] {
   const notes: string[] = []
   if (port === undefined && pagePort !== PAGE_PORT)
@@ -112,7 +116,10 @@ function openGateway(node: HalleyNode, options: AppOptions, pagePort: number): P
   )
 }
 
-/** Listens on the port that the user has chosen. Without one, a free port replaces the usual one if that is taken. */
+/**
+ * Listens on the port that the user has chosen. Without one, a free port replaces the usual one if
+ * that is taken.
+ */
 async function onPort<T>(
   chosen: number | undefined,
   usual: number,

@@ -1,5 +1,5 @@
-// A development identity provider for `halley dev`: it issues JWTs for any user, so that a page can be tried as different users. Its key
-// exists only in this process.
+// A development identity provider for `halley dev`: it issues JWTs for any user, so that a page can
+// be tried as different users. Its key exists only in this process.
 import { generateKeyPairSync } from 'node:crypto'
 import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError, parseJson } from '@halley/model'
@@ -59,7 +59,10 @@ export class SignIn {
   }
 }
 
-/** Writes a big integer as providers do: as a JSON number. TypeScript does not know `JSON.rawJSON` yet. */
+/**
+ * Writes a big integer as providers do: as a JSON number. TypeScript does not know `JSON.rawJSON`
+ * yet.
+ */
 function withAllDigits(_: string, value: unknown): unknown {
   return typeof value === 'bigint' ? Reflect.get(JSON, 'rawJSON')(String(value)) : value
 }

@@ -1,5 +1,6 @@
-// A node of 0.9.0 would let a workflow replace a version with older rules without the author's confirmation
-// (classes/src/old-data/workflow-rules.ts). So the command sends such a node only confirmed workflows.
+// A node of 0.9.0 would let a workflow replace a version with older rules without the author's
+// confirmation (classes/src/old-data/workflow-rules.ts). So the command sends such a node only
+// confirmed workflows.
 import { CliError, getJson, type Target } from '@halley/cli-kit'
 import { hasImpliedRules } from '@halley/model'
 import type { Status } from 'halley'

@@ -1,5 +1,5 @@
-// Prepares `halley try` for a class: creates the instance on which the method is tried. An instance has no state until its constructor has
-// run, and its class decides whether it is ordered.
+// Prepares `halley try` for a class: creates the instance on which the method is tried. An instance
+// has no state until its constructor has run, and its class decides whether it is ordered.
 
 import { CliError } from '@halley/cli-kit'
 import { isPlainObject, type ObjectLimits, type Value } from '@halley/model'

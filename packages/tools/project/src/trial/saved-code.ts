@@ -1,15 +1,19 @@
-// For `halley dev` and `halley try --watch`: watches the source files of an object, and reads the code again each time one is saved.
+// For `halley dev` and `halley try --watch`: watches the source files of an object, and reads the
+// code again each time one is saved.
 import { type FSWatcher, watch } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { asResult, CliError, isStream, readCode, resolveLinks } from '@halley/cli-kit'
 
-/** Editors write a file in several steps. This many milliseconds after the first one, the file is complete. */
+/**
+ * Editors write a file in several steps. This many milliseconds after the first one, the file is
+ * complete.
+ */
 const SETTLED_MS = 30
 
 /**
- * Yields the code, and yields it again whenever it has changed. If the file cannot be read or compiled, the error is yielded instead,
- * because the next version may be right.
+ * Yields the code, and yields it again whenever it has changed. If the file cannot be read or
+ * compiled, the error is yielded instead, because the next version may be right.
  * @param end stops watching. Default: never
  * @throws CliError if the file cannot be read at the beginning
  */
@@ -37,9 +41,15 @@ export async function* savedCode(
   }
 }
 
-/** Waits for saves of a set of files. It watches their folders, because editors replace a file by a new one. */
+/**
+ * Waits for saves of a set of files. It watches their folders, because editors replace a file by a
+ * new one.
+ */
 export class Saves {
-  /** Whether every file in the watched folders counts. An import that has failed may name a file that is yet to be created. */
+  /**
+   * Whether every file in the watched folders counts. An import that has failed may name a file
+   * that is yet to be created.
+   */
   ofAnyFile = false
   readonly #files = new Set<string>()
   readonly #watchers = new Map<string, FSWatcher>()
@@ -61,7 +71,10 @@ export class Saves {
     this.#watchers.set(folder, watcher)
   }
 
-  /** Resolves when a file is saved, or at the end. Resolves at once if one was saved since the last call. */
+  /**
+   * Resolves when a file is saved, or at the end. Resolves at once if one was saved since the last
+   * call.
+   */
   async next(): Promise<void> {
     await this.#saved.promise
     await setTimeout(SETTLED_MS)

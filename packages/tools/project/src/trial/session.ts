@@ -1,6 +1,8 @@
-// The session behind the prompt of `halley dev`: a simulated network with one object, and the commands that operate on it.
+// The session behind the prompt of `halley dev`: a simulated network with one object, and the
+// commands that operate on it.
 //
-// Commands, code reloads and clock ticks run one at a time, so that each sees the effects of the previous one.
+// Commands, code reloads and clock ticks run one at a time, so that each sees the effects of the
+// previous one.
 
 import { CliError, columns, plural, printableLine, showLogged, typedValue } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -110,7 +112,11 @@ export class Session {
     return this.#enqueue(async () => this.#execute(line))
   }
 
-  /** Puts new code on the object, which keeps its state. If the code cannot be used, the old one stays. @throws an error with a code */
+  /**
+   * Puts new code on the object, which keeps its state. If the code cannot be used, the old one
+   * stays.
+   * @throws an error with a code
+   */
   save(code: string): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#network === undefined) return this.#begin(code)

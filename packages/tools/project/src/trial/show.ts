@@ -1,5 +1,5 @@
-// Formats the result of `halley try` as text: the handler's decision, the object's state before and after, the calls and actions of the
-// handler, and how much of each limit it used.
+// Formats the result of `halley try` as text: the handler's decision, the object's state before and
+// after, the calls and actions of the handler, and how much of each limit it used.
 
 import { aligned, CliError, grouped, nearestLimit, printableLine } from '@halley/cli-kit'
 import { refuserOf, toJson, type Value } from '@halley/model'

@@ -1,17 +1,24 @@
-// Checks code for the mistakes that `halley try` warns about. Used by the commands that send code to nodes.
+// Checks code for the mistakes that `halley try` warns about. Used by the commands that send code
+// to nodes.
 import { dirname, join } from 'node:path'
 import { printableLine, showWarnings, type Terminal } from '@halley/cli-kit'
 import { HIGHEST_OBJECT_LIMITS, warningsIn } from '@halley/model'
 import type { Sandbox } from '@halley/sandbox'
 import { runEvent, TRIAL_SANDBOX, type Warning, warningsAbout } from '@halley/testing/trial'
 
-/** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
+/**
+ * Loads the code in this process, because only that reveals all its handlers. Code that does not
+ * load is left to the node to refuse.
+ */
 export async function check(code: string, isOrdered = false): Promise<Warning[]> {
   const outcome = await load(code)
   return outcome.ok ? warningsAbout(code, outcome, isOrdered) : []
 }
 
-/** Prints the warnings about the code that a command stores, if any. With `--json`, the command adds the result to its output instead. */
+/**
+ * Prints the warnings about the code that a command stores, if any. With `--json`, the command adds
+ * the result to its output instead.
+ */
 export async function warnAbout(
   file: string | undefined,
   code: string | undefined,
@@ -29,7 +36,8 @@ export async function warnAbout(
 }
 
 /**
- * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. They depend on how the object is stored.
+ * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. They
+ * depend on how the object is stored.
  * @param answered the `warnings` of the answer
  */
 export function withNodeWarnings(
@@ -41,7 +49,8 @@ export function withNodeWarnings(
 ): { warnings?: Warning[] } {
   const shown = new Set(known.map(({ message }) => message))
   const ofNode: Warning[] = Array.isArray(answered) ? answered : []
-  // A node refers to "halley try" for what it has left out, and this command has just made those checks.
+  // A node refers to "halley try" for what it has left out, and this command has just made those
+  // checks.
   const added = ofNode.filter(
     ({ message }) => !shown.has(message) && !message.includes('"halley try"')
   )
@@ -60,7 +69,10 @@ async function load(code: string) {
   return outcome
 }
 
-/** Runs `work` with a sandbox in this process. The sandbox is loaded only here, so that the other commands start faster. */
+/**
+ * Runs `work` with a sandbox in this process. The sandbox is loaded only here, so that the other
+ * commands start faster.
+ */
 export async function withSandbox<T>(work: (sandbox: Sandbox) => Promise<T>): Promise<T> {
   const { createSandbox } = await import('@halley/sandbox')
   const sandbox = await createSandbox(TRIAL_SANDBOX)

@@ -1,4 +1,5 @@
-// Runs `halley dev` beside Vite. In a process of its own, the nodes keep their state when Vite restarts, and do not slow its transforms.
+// Runs `halley dev` beside Vite. In a process of its own, the nodes keep their state when Vite
+// restarts, and do not slow its transforms.
 import { spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { createInterface } from 'node:readline'

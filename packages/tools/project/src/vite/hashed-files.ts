@@ -1,5 +1,6 @@
-// Tells a deploy which files of a Vite build have the hash of their contents in their names, so that browsers may keep them for a year. Only
-// the bundler knows: `shot-iPhone15.png` looks like a hash, and `Table-Bgiypenn.js` does not.
+// Tells a deploy which files of a Vite build have the hash of their contents in their names, so
+// that browsers may keep them for a year. Only the bundler knows: `shot-iPhone15.png` looks like a
+// hash, and `Table-Bgiypenn.js` does not.
 import { basename } from 'node:path'
 import type { Rolldown } from 'vite'
 

@@ -1,5 +1,6 @@
-// halley-dht/vite: starts a local cluster with Vite's development server, deploys each save, and shows the errors of classes in Vite's
-// overlay (docs/build/pages.md). The page reaches the nodes through that server, so it needs no other origin.
+// halley-dht/vite: starts a local cluster with Vite's development server, deploys each save, and
+// shows the errors of classes in Vite's overlay (docs/build/pages.md). The page reaches the nodes
+// through that server, so it needs no other origin.
 import { existsSync, statSync } from 'node:fs'
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http'
 import { FILE_BYTES, readWholeSync } from '@halley/clock/files'
@@ -9,7 +10,10 @@ import { DevProcess } from './dev-process.ts'
 import { HASHED_FILE, hashedFilesOf } from './hashed-files.ts'
 
 export interface HalleyOptions {
-  /** The folder of the project, whose package.json may list the classes. Default: the working directory. */
+  /**
+   * The folder of the project, whose package.json may list the classes. Default: the working
+   * directory.
+   */
   readonly project?: string
   /** A folder that keeps the state between runs. Default: none. */
   readonly data?: string
@@ -33,10 +37,16 @@ export default function halley({
   const words = Object.entries(named).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, value]
   )
-  /** The proxy's live options. Their target is known only when the nodes have started, and is set by the hook that `configureServer` returns. */
+  /**
+   * The proxy's live options. Their target is known only when the nodes have started, and is set by
+   * the hook that `configureServer` returns.
+   */
   let proxy: ProxyOptions = {}
   let allowedHosts: readonly string[] = []
-  /** The cleanup function of each server, the oldest first. On a restart Vite creates the new server before it closes the old, which calls `buildEnd`. */
+  /**
+   * The cleanup function of each server, the oldest first. On a restart Vite creates the new server
+   * before it closes the old, which calls `buildEnd`.
+   */
   const closers: (() => Promise<void>)[] = []
   return {
     name: 'halley',
@@ -99,9 +109,11 @@ export default function halley({
 }
 
 /**
- * A phone reaches Vite under an address of this machine that the node does not know. The page's own requests are therefore passed on as
- * local ones. Any other request keeps its Host and Origin, so that the node refuses other sites, and names that DNS can rebind.
- * @param allowedHosts names that the developer trusts, as Vite takes them: a leading dot includes subdomains
+ * A phone reaches Vite under an address of this machine that the node does not know. The page's own
+ * requests are therefore passed on as local ones. Any other request keeps its Host and Origin, so
+ * that the node refuses other sites, and names that DNS can rebind.
+ * @param allowedHosts names that the developer trusts, as Vite takes them: a leading dot includes
+ *   subdomains
  */
 function asLocal(
   toNode: ClientRequest,
@@ -120,7 +132,10 @@ function asLocal(
   if (origin !== undefined) toNode.setHeader('origin', 'http://localhost')
 }
 
-/** Serves `/halley.json`, the client's options. `halley dev` adds a JWT for the user that the page's address names. */
+/**
+ * Serves `/halley.json`, the client's options. `halley dev` adds a JWT for the user that the page's
+ * address names.
+ */
 async function sendOptions(
   page: string,
   node: string | undefined,
@@ -147,7 +162,8 @@ function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () 
   const hear = (event: DevEvent): void => {
     const isError = event.event === 'failed' || (event.event === 'logged' && event.isBug)
     logger[isError ? 'error' : 'info'](event.text.replace(/^(?!halley)/gm, 'halley: '))
-    // Without a connected page, Vite would keep the error for the first one that connects, by when it may be fixed.
+    // Without a connected page, Vite would keep the error for the first one that connects, by when
+    // it may be fixed.
     if (isError && ws.clients.size > 0) ws.send(overlayOf(event))
     const mayClearError = event.event === 'deployed' || event.event === 'removed'
     if (mayClearError && isOverlayShown) {

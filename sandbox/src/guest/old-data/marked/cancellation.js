@@ -1,14 +1,22 @@
-// Cancels a workflow's function under the rules of 0.4.0 (rules.js). There are three phases, so that the code which cleans up knows all that has been done:
+// Cancels a workflow's function under the rules of 0.4.0 (rules.js). There are three phases, so
+// that the code which cleans up knows all that has been done:
 //
-//   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight deliver their outcomes.
+//   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight
+//                deliver their outcomes.
 //   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.
-//   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is interrupted, until none is left.
+//   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is
+//                interrupted, until none is left.
 //
-//   cleanup  code that may still begin steps after a cancellation, as inferred from `catch` and `finally`
-//   frame    one call of an async function or of a callback. It knows whether its code is cleanup (frames.js)
-//   wait     a sleep or a `receive`. Only those of cleanup have `step.wait`, which says whether they may continue (cleanup.js)
-//   request  a step of `fetch`. Only these have `abort`, and `ownKey` is the Idempotency-Key that the code has set
-//   series   requests with one such key, which count as one call in flight (../../workflows/steps.js)
+//   cleanup  code that may still begin steps after a cancellation, as inferred from `catch` and
+//            `finally`
+//   frame    one call of an async function or of a callback. It knows whether its code is cleanup
+//            (frames.js)
+//   wait     a sleep or a `receive`. Only those of cleanup have `step.wait`, which says whether
+//            they may continue (cleanup.js)
+//   request  a step of `fetch`. Only these have `abort`, and `ownKey` is the Idempotency-Key that
+//            the code has set
+//   series   requests with one such key, which count as one call in flight
+//            (../../workflows/steps.js)
 //   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again
 //            (../../workflows/inputs.js)
 /** @import { Frame } from './frames.js' */
@@ -39,7 +47,10 @@ import {
 } from './cleanup.js'
 import { suspended } from './frames.js'
 
-/** How long a request in flight may take to answer. It leaves cleanup half of the time that a second cancellation allows. */
+/**
+ * How long a request in flight may take to answer. It leaves cleanup half of the time that a second
+ * cancellation allows.
+ */
 const ANSWER_MS = 5_000
 
 /** Code that answers each interruption with another wait is given up after this many. */
@@ -48,7 +59,10 @@ const INTERRUPTIONS = 20_000
 /** @type {number | undefined} */
 let answerTimer
 
-/** The requests that the cancellation has ended, by their digests. @type {Map<string, PendingStep[]>} */
+/**
+ * The requests that the cancellation has ended, by their digests. @type {Map<string,
+ * PendingStep[]>}
+ */
 const interruptedRequests = new Map()
 
 /** @param {PendingStep} step */
@@ -60,11 +74,13 @@ const hold = (step) => {
 
 /** Whether a step may begin although the run is cancelled. @param {PendingStep} step */
 const mayBegin = (step) => {
-  // The step for which a sleep is the timeout may begin later in this turn, so `holdWaits` decides after it.
+  // The step for which a sleep is the timeout may begin later in this turn, so `holdWaits` decides
+  // after it.
   if (series.has(step.ownKey) || step.wait?.isShort) return true
   const earlier = interruptedRequests.get(step.digest)
   if (earlier === undefined || !step.isCleanup) return step.isCleanup
-  // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
+  // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform
+  // it a second time.
   const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
   // An interrupted request is resolved once a repetition of it has got a response.
   if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
@@ -81,7 +97,10 @@ const mayBegin = (step) => {
   return true
 }
 
-/** Returns whether the step begins, or false if it is held back. Throws if it is refused. @param {PendingStep} step @param {Frame} frame that asks for it */
+/**
+ * Returns whether the step begins, or false if it is held back. Throws if it is refused. @param
+ * {PendingStep} step @param {Frame} frame that asks for it
+ */
 export const admitMarked = (step, frame) => {
   const { kind, name, send, until } = step
   step.isCleanup = frame.isCleanup && send !== undefined
@@ -155,7 +174,10 @@ function* interrupt(frame) {
   yield () => frame.interrupt?.(cancelled())
 }
 
-/** Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether nothing is left. @returns {Generator<() => unknown, boolean, void>} */
+/**
+ * Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether
+ * nothing is left. @returns {Generator<() => unknown, boolean, void>}
+ */
 function* unwind() {
   /** @type {Frame[]} */
   let frames = []
@@ -188,7 +210,8 @@ export function* continueCancellation() {
     yield* throwCancellation()
   }
   if (!(yield* unwind()) || execution.end) return
-  // `ending` is how the function has ended while other code still ran. `hiddenFailure` is a failure of cleanup that this end does not show.
+  // `ending` is how the function has ended while other code still ran. `hiddenFailure` is a failure
+  // of cleanup that this end does not show.
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
   if (!('thrown' in ending) || isOwnCancellation(ending.thrown))
     return finish(hiddenFailure ?? ending)

@@ -1,10 +1,14 @@
-// Under the rules of 0.4.0 (rules.js): decides which sleeps of a cancelled run's cleanup continue, and whether that cleanup has failed. A failure becomes
-// the run's `cleanupError`.
+// Under the rules of 0.4.0 (rules.js): decides which sleeps of a cancelled run's cleanup continue,
+// and whether that cleanup has failed. A failure becomes the run's `cleanupError`.
 //
-//   cleanup  code that may still begin steps after a cancellation, as inferred from marks: calls that the bundler inserts. Other code is "new work"
-//   frame    one call of an async function or of a callback. It knows whether its code is cleanup (frames.js)
-//   scope    an outermost `catch` or `finally`, with all that it calls. `hasStep` says that it has begun a call or a request
-//   pause    its last `await` in front of a retry. Nothing is lost if a cancellation ends that early
+//   cleanup  code that may still begin steps after a cancellation, as inferred from marks: calls
+//            that the bundler inserts. Other code is "new work"
+//   frame    one call of an async function or of a callback. It knows whether its code is cleanup
+//            (frames.js)
+//   scope    an outermost `catch` or `finally`, with all that it calls. `hasStep` says that it has
+//            begun a call or a request
+//   pause    its last `await` in front of a retry. Nothing is lost if a cancellation ends that
+//            early
 //   origins  says for each error whether cleanup has thrown it
 /** @import { Outcome } from '../../workflows/formats.js' */
 /** @import { Frame, Scope } from './frames.js' */
@@ -18,11 +22,15 @@ import { origins } from './frames.js'
  * @typedef {object} CleanupWait
  * @property {Scope | undefined} scope
  * @property {boolean} isShort
- * @property {boolean} followsFailure whether a step of cleanup had failed, so that it is likely the backoff of a refund
+ * @property {boolean} followsFailure whether a step of cleanup had failed, so that it is likely the
+ *   backoff of a refund
  * @property {Error} site has the author's line
  */
 
-/** The longest sleep that cleanup may continue. What follows a longer one in a `catch` block is more likely a retry of a payment than its refund. */
+/**
+ * The longest sleep that cleanup may continue. What follows a longer one in a `catch` block is more
+ * likely a retry of a payment than its refund.
+ */
 const LONGEST_SLEEP_MS = 3_600_000
 
 /** Whether a step of cleanup has failed: the latest step, or any since the cancellation. */
@@ -35,7 +43,10 @@ export const noteOutcome = ({ isCleanup, kind }, { error, value }) => {
     (isCleanup && isFailure) || (hasStepFailed && execution.cancellation !== undefined)
 }
 
-/** Undefined unless the frame is cleanup. @param {Frame} frame @param {number | undefined} until of a sleep @returns {CleanupWait | undefined} */
+/**
+ * Undefined unless the frame is cleanup. @param {Frame} frame @param {number | undefined} until of
+ * a sleep @returns {CleanupWait | undefined}
+ */
 export const cleanupWait = ({ isCleanup, scope }, until = Number.POSITIVE_INFINITY) =>
   isCleanup && (scope || hasStepFailed)
     ? {
@@ -52,7 +63,10 @@ const isUnderWay = ({ scope, followsFailure }) => followsFailure || scope?.hasSt
 /** @param {CleanupWait | undefined} wait */
 export const maySleep = (wait) => wait?.isShort === true && isUnderWay(wait)
 
-/** Records a failed cleanup. The code only gets RUN_CANCELLED, which would look like an orderly end. @param {string} what @param {Error} [site] */
+/**
+ * Records a failed cleanup. The code only gets RUN_CANCELLED, which would look like an orderly
+ * end. @param {string} what @param {Error} [site]
+ */
 export const noteCutShort = (what, site = Object.assign(new Error(), { stack: '' })) => {
   execution.hiddenFailure ??= {
     thrown: coded('CLEANUP_ABANDONED', `the cleanup was cut short: ${what}`, site)
@@ -69,18 +83,27 @@ export const noteRefusedWait = (wait, kind) => {
   noteCutShort(`it may ${rule}`, wait.site)
 }
 
-/** Only this many refusals are logged, because a loop over many items may be refused a thousand times. */
+/**
+ * Only this many refusals are logged, because a loop over many items may be refused a thousand
+ * times.
+ */
 const LOGGED_REFUSALS = 10
 
 let refusals = 0
 
-/** Code that goes on after the cancellation may have meant to compensate, in a form that the marks do not show. @param {string} name */
+/**
+ * Code that goes on after the cancellation may have meant to compensate, in a form that the marks
+ * do not show. @param {string} name
+ */
 export const noteRefusedStep = (name) => {
   if (++refusals <= LOGGED_REFUSALS)
     log(`the cancelled run did not begin ${name}, which is not in its cleanup`)
 }
 
-/** Whether new work has thrown the error, or one that it wraps. @type {(thrown: unknown, depth?: number) => boolean} */
+/**
+ * Whether new work has thrown the error, or one that it wraps. @type {(thrown: unknown, depth?:
+ * number) => boolean}
+ */
 const isOfWork = (thrown, depth = 3) =>
   origins.get(Object(thrown)) === false ||
   (depth > 0 && !hasStepFailed && thrown instanceof Error && isOfWork(thrown.cause, depth - 1))

@@ -1,25 +1,34 @@
-// Under the rules of 0.4.0 (rules.js): tracks which part of a workflow's code is running, and whether that is cleanup. After a cancellation only cleanup
-// may begin steps. The methods whose comments begin with "Marks" are called by code that the bundler inserts.
+// Under the rules of 0.4.0 (rules.js): tracks which part of a workflow's code is running, and
+// whether that is cleanup. After a cancellation only cleanup may begin steps. The methods whose
+// comments begin with "Marks" are called by code that the bundler inserts.
 //
-// A frame is one call of an async function, or of a callback. The bundler makes each async function report to its frame: its awaits, its
-// `catch` and `finally` blocks, and its loops. A frame is cleanup
+// A frame is one call of an async function, or of a callback. The bundler makes each async function
+// report to its frame: its awaits, its `catch` and `finally` blocks, and its loops. A frame is
+// cleanup
 //
 //   - while it is in such a block, or if it was called by cleanup;
-//   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;
-//   - but not while it repeats the loop in which it was told. That is the next item of a batch, or a retry. A state machine that has
-//     turned to a new state repeats nothing.
+//   - once it has been told of the cancellation, by catching an error or by awaiting something that
+//     has caught one;
+//   - but not while it repeats the loop in which it was told. That is the next item of a batch, or
+//     a retry. A state machine that has turned to a new state repeats nothing.
 //
-//   link      the record of a promise: what it waits for (`hold`, `release`), and how many wait for it (links.js). A frame is the link of its call's promise
+//   link      the record of a promise: what it waits for (`hold`, `release`), and how many wait for
+//             it (links.js). A frame is the link of its call's promise
 //   site      the number of a function or a callback in the author's code. Those of packages have 0
 //   handler   a `catch` or `finally`, as a block or as a promise's callback
 //   new work  code that is not cleanup
-//   machine   a loop that chooses its steps by a variable, its state. It "turns" when a `catch` block sets that, as in `state = 'refund'`
-//   branch    the statements of a machine that depend on its state. They "compensate" if they count as cleanup
+//   machine   a loop that chooses its steps by a variable, its state. It "turns" when a `catch`
+//             block sets that, as in `state = 'refund'`
+//   branch    the statements of a machine that depend on its state. They "compensate" if they count
+//             as cleanup
 import { cancelled, execution } from '../../workflows/execution.js'
 import { resolved, then } from '../../workflows/steps.js'
 import { Link, linked, linkOf } from './links.js'
 
-/** @typedef {{ wasRepeating: boolean, hadPassed: boolean }} Outer what a frame returns to after a loop or a branch */
+/**
+ * @typedef {{ wasRepeating: boolean, hadPassed: boolean }} Outer what a frame returns to after a
+ *   loop or a branch
+ */
 
 /**
  * @typedef {object} Rounds
@@ -33,15 +42,21 @@ import { Link, linked, linkOf } from './links.js'
 /** @typedef {Outer & Rounds} Loop */
 
 /**
- * An outermost `catch` or `finally`, with all that it calls. It may sleep once it has begun a step. A pause is its last `await` in front of
- * a retry, so nothing is lost if that ends early.
+ * An outermost `catch` or `finally`, with all that it calls. It may sleep once it has begun a step.
+ * A pause is its last `await` in front of a retry, so nothing is lost if that ends early.
  * @typedef {{ hasStep: boolean, isPause: boolean }} Scope
  */
 
-/** The values of `told`, which says what a frame knows of the cancellation. `ignored`: a handler has caught the error, but left no trace of it. */
+/**
+ * The values of `told`, which says what a frame knows of the cancellation. `ignored`: a handler has
+ * caught the error, but left no trace of it.
+ */
 export const TOLD = { no: 0, ignored: 1, caught: 2 }
 
-/** What an `await` is told by an ignored error, if its value is used; if its value is not used; and if it is not used inside a `try` with a `catch`. */
+/**
+ * What an `await` is told by an ignored error, if its value is used; if its value is not used; and
+ * if it is not used inside a `try` with a `catch`.
+ */
 const IGNORED_BY_USE = [TOLD.caught, TOLD.ignored, TOLD.no]
 
 /** A loop that swallows the cancellation this often is left by force, because it may never end. */
@@ -50,10 +65,16 @@ const CANCELLED_ROUNDS = 1_000
 /** A variable with more values than this is no state. */
 const STATES = 100
 
-/** Whether each error has come from cleanup. The first frame that sees it decides. @type {WeakMap<object, boolean>} */
+/**
+ * Whether each error has come from cleanup. The first frame that sees it decides. @type
+ * {WeakMap<object, boolean>}
+ */
 export const origins = new WeakMap()
 
-/** Whether `thrown` is the error of a cancellation, also of another run's. @type {(thrown: unknown, depth?: number) => boolean} */
+/**
+ * Whether `thrown` is the error of a cancellation, also of another run's. @type {(thrown: unknown,
+ * depth?: number) => boolean}
+ */
 const isCancellation = (thrown, depth = 3) => {
   const { code, cause, detail } = Object(thrown)
   if (thrown instanceof AggregateError && depth > 0)
@@ -61,7 +82,10 @@ const isCancellation = (thrown, depth = 3) => {
   return code === 'RUN_CANCELLED' || (depth > 0 && isCancellation(cause ?? detail, depth - 1))
 }
 
-/** The frames of the author's code that wait, and that a cancellation may have to interrupt. @type {Set<Frame>} */
+/**
+ * The frames of the author's code that wait, and that a cancellation may have to interrupt. @type
+ * {Set<Frame>}
+ */
 export const suspended = new Set()
 
 let lastFrame = 0
@@ -70,27 +94,42 @@ export class Frame extends Link {
   id = ++lastFrame
   /** How many `catch` and `finally` blocks it is in. */
   blocks = 0
-  /** How many such blocks its callers are in. A `.catch` or `.finally` callback counts as one, and so does a caller that is cleanup for another reason. */
+  /**
+   * How many such blocks its callers are in. A `.catch` or `.finally` callback counts as one, and
+   * so does a caller that is cleanup for another reason.
+   */
   outerBlocks = 0
   /** @type {Scope | undefined} */
   scope
   /** The scope of the frame's caller. @type {Scope | undefined} */
   outerScope
-  /** Whether the frame has left a `try` in which the cancellation came, or is in a state that compensates. */
+  /**
+   * Whether the frame has left a `try` in which the cancellation came, or is in a state that
+   * compensates.
+   */
   hasPassed = false
   isRepeating = false
   /** The latest error that it has seen. @type {unknown} */
   error
   /** Whether the frame follows `comet.restart()`, and so has no effect. */
   isOver = false
-  /** The site of the first `.catch` or `.finally` callback that has led here. @type {number | undefined} */
+  /**
+   * The site of the first `.catch` or `.finally` callback that has led here. @type {number |
+   * undefined}
+   */
   origin
-  /** Whether the frame waits in a `try` statement, and so may have to clean up even if it has lost a race. */
+  /**
+   * Whether the frame waits in a `try` statement, and so may have to clean up even if it has lost a
+   * race.
+   */
   isInTry = false
   /** Ends its current wait with an error. @type {((error: unknown) => void) | undefined} */
   interrupt
 
-  /** @param {Frame | undefined} parent @param site numbers the author's functions from 1. Code of packages is never told */
+  /**
+   * @param {Frame | undefined} parent @param site numbers the author's functions from 1. Code of
+   *   packages is never told
+   */
   constructor(parent, site = 0) {
     super()
     this.site = site
@@ -132,7 +171,8 @@ export class Frame extends Link {
   /** @param {Frame['interrupt']} interrupt undefined when the wait is over */
   suspend(interrupt) {
     this.interrupt = interrupt
-    // A cancellation makes `Promise.all` leave its other branches, which still have to clean up. The losers of cleanup's own races do not.
+    // A cancellation makes `Promise.all` leave its other branches, which still have to clean up.
+    // The losers of cleanup's own races do not.
     const isLeftBehind = execution.cancellation !== undefined && !this.isAllCleanup
     if (interrupt && (this.waiters !== 0 || this.isInTry || isLeftBehind)) suspended.add(this)
     else suspended.delete(this)
@@ -150,9 +190,12 @@ export class Frame extends Link {
     })
   }
 
-  /** Marks the operand of an `await`. @param {unknown} value @param use an index of IGNORED_BY_USE */
+  /**
+   * Marks the operand of an `await`. @param {unknown} value @param use an index of IGNORED_BY_USE
+   */
   wait(value, use = 0, isInTry = false) {
-    // The next job either continues after the `await`, or calls the `then` of a foreign promise, which may begin steps.
+    // The next job either continues after the `await`, or calls the `then` of a foreign promise,
+    // which may begin steps.
     if (!(value instanceof Promise && value.constructor === Promise)) this.resumeNext()
     const adopt = /** @type {Partial<PromiseLike<unknown>>} */ (value)?.then
     if (typeof adopt !== 'function') return value
@@ -183,7 +226,8 @@ export class Frame extends Link {
   }
 
   /**
-   * A thenable, such as a library's result type, has no link. The frame that settles it knows whether it has caught the cancellation.
+   * A thenable, such as a library's result type, has no link. The frame that settles it knows
+   * whether it has caught the cancellation.
    * @param {unknown} thenable @param {PromiseLike<unknown>['then']} adopt
    */
   adopted(thenable, adopt) {
@@ -201,7 +245,10 @@ export class Frame extends Link {
     return { then: listen }
   }
 
-  /** Marks an error that leaves a block, or that a promise brings. @param {unknown} error @param {Link} [source] */
+  /**
+   * Marks an error that leaves a block, or that a promise brings. @param {unknown} error @param
+   * {Link} [source]
+   */
   threw(error, source) {
     this.error = error
     if (typeof error === 'object' && error !== null && !origins.has(error))
@@ -209,7 +256,10 @@ export class Frame extends Link {
     return error
   }
 
-  /** Marks what the frame returns. The engine would adopt a promise by its `then`, and so count as a waiter for ever. @param {unknown} value */
+  /**
+   * Marks what the frame returns. The engine would adopt a promise by its `then`, and so count as a
+   * waiter for ever. @param {unknown} value
+   */
   follow(value) {
     const source = linkOf(value)
     if (source === undefined) return value
@@ -227,7 +277,9 @@ export class Frame extends Link {
     return { then: adopt }
   }
 
-  /** Marks the iterable of a `for await`. @param {AsyncIterable<unknown> & Iterable<unknown>} items */
+  /**
+   * Marks the iterable of a `for await`. @param {AsyncIterable<unknown> & Iterable<unknown>} items
+   */
   each(items, isInTry = false) {
     const isAsync = items[Symbol.asyncIterator] != null
     const iterator = isAsync ? items[Symbol.asyncIterator]() : items[Symbol.iterator]()
@@ -242,7 +294,10 @@ export class Frame extends Link {
     return { [Symbol.asyncIterator]: () => ({ next, return: close }) }
   }
 
-  /** Marks the beginning of cleanup. The count is 0 for an `if` that tests whether the `try` before it has failed, when it has not. */
+  /**
+   * Marks the beginning of cleanup. The count is 0 for an `if` that tests whether the `try` before
+   * it has failed, when it has not.
+   */
   begin(count = 1) {
     this.blocks += count
     if (count > 0) this.scope ??= { hasStep: false, isPause: false }
@@ -265,12 +320,18 @@ export class Frame extends Link {
     if (execution.cancellation) this.tell(told)
   }
 
-  /** Marks the beginning of a `try` whose `catch` continues with the code after it. The result goes to `passed`. */
+  /**
+   * Marks the beginning of a `try` whose `catch` continues with the code after it. The result goes
+   * to `passed`.
+   */
   attempt() {
     return execution.cancellation === undefined
   }
 
-  /** Marks its end. That code follows whether the `try` fails or not, as a `finally` does. @param {boolean} hasBegunInTime */
+  /**
+   * Marks its end. That code follows whether the `try` fails or not, as a `finally` does. @param
+   * {boolean} hasBegunInTime
+   */
   passed(hasBegunInTime) {
     if (hasBegunInTime && execution.cancellation) this.hasPassed = true
   }
@@ -324,7 +385,10 @@ export class Frame extends Link {
     return outer
   }
 
-  /** Marks a part of a `catch` block that leaves the loop, and so runs only once. @param {Loop} loop @returns {Outer} */
+  /**
+   * Marks a part of a `catch` block that leaves the loop, and so runs only once. @param {Loop}
+   * loop @returns {Outer}
+   */
   giveUp({ wasRepeating }) {
     const outer = this.loop()
     this.isRepeating = wasRepeating
@@ -352,7 +416,10 @@ export const within = (frame, task) => {
   }
 }
 
-/** Marks a call of an async function. @type {(site: number, hasCode: boolean, args: unknown[], body: (...args: unknown[]) => object) => object} */
+/**
+ * Marks a call of an async function. @type {(site: number, hasCode: boolean, args: unknown[], body:
+ * (...args: unknown[]) => object) => object}
+ */
 export const callInFrame = (site, hasCode, args, body) => {
   const frame = new Frame(current, site)
   frame.hasCode = hasCode
@@ -362,7 +429,10 @@ export const callInFrame = (site, hasCode, args, body) => {
   )
 }
 
-/** Marks the call by which a handler repeats its function. That is new work, unless cleanup has called the function. @param {() => unknown} call */
+/**
+ * Marks the call by which a handler repeats its function. That is new work, unless cleanup has
+ * called the function. @param {() => unknown} call
+ */
 export const retry = (call) => {
   if (!current.isInFirstHandler) return call()
   if (execution.isCancellationThrown) return Promise.reject(cancelled())

@@ -1,20 +1,24 @@
-// Under the rules of 0.4.0 (rules.js): records which promise waits for which, so that a `receive` or a `sleep` can tell when it has lost a race, even
-// through several promises. A link is one promise in this graph, and its sources are those that it waits for.
+// Under the rules of 0.4.0 (rules.js): records which promise waits for which, so that a `receive`
+// or a `sleep` can tell when it has lost a race, even through several promises. A link is one
+// promise in this graph, and its sources are those that it waits for.
 //
 //   main ──awaits──▶ race ──▶ .then(tag) ──▶ receive('add')
 //                         └─▶ async wrapper ──▶ sleep('1d')
 //
-// When the race is decided, it releases its sources. A link that has lost its last waiter is lost, and no longer counts as a waiter of its
-// own sources. Awaiting it again reverses that.
-// A link can also be a call of an async function (frames.js). A waiter wants a link's value. A listener runs code with effects when the value comes, even if
-// it has lost. losers.js reads both counts.
+// When the race is decided, it releases its sources. A link that has lost its last waiter is lost,
+// and no longer counts as a waiter of its own sources. Awaiting it again reverses that.
+// A link can also be a call of an async function (frames.js). A waiter wants a link's value. A
+// listener runs code with effects when the value comes, even if it has lost. losers.js reads both
+// counts.
 
 /** @typedef {[link: Link, waiters: number | undefined, listeners: number]} Change */
 
 const LINK = Symbol('link')
 
 export class Link {
-  /** How many links want its value. Undefined until there has been one. @type {number | undefined} */
+  /**
+   * How many links want its value. Undefined until there has been one. @type {number | undefined}
+   */
   waiters
   /** How many links, lost or not, lead to code that runs when the value comes. */
   listeners = 0
@@ -22,7 +26,9 @@ export class Link {
   sources = []
   /** Whether code with effects runs when a source settles. */
   hasCode = false
-  /** Whether the link only hands a value on, and so waits for nothing until something waits for it. */
+  /**
+   * Whether the link only hands a value on, and so waits for nothing until something waits for it.
+   */
   isPassive = false
   /** Whether the code behind its value has caught the run's cancellation (TOLD in frames.js). */
   told = 0
@@ -65,7 +71,8 @@ export class Link {
 }
 
 /**
- * Adds to a link's counts, and passes the change on to its sources. It does not recurse, because a chain of promises may be very long.
+ * Adds to a link's counts, and passes the change on to its sources. It does not recurse, because a
+ * chain of promises may be very long.
  * @type {(...change: Change) => void}
  */
 const recount = (first, waiters, listeners) => {
@@ -83,7 +90,10 @@ const recount = (first, waiters, listeners) => {
   }
 }
 
-/** A WeakMap would keep a link for ever, because a link refers to its promise. @type {<Type extends object>(promise: Type, link: Link) => Type} */
+/**
+ * A WeakMap would keep a link for ever, because a link refers to its promise. @type {<Type extends
+ * object>(promise: Type, link: Link) => Type}
+ */
 export const linked = (promise, link) => Object.defineProperty(promise, LINK, { value: link })
 
 /** @param {unknown} value @returns {Link | undefined} */

@@ -1,5 +1,7 @@
-// Under the rules of 0.4.0 (rules.js): parks a sleep or a `receive` that has lost a race (links.js). A parked step is no longer pending, takes no signal
-// and has no timer. It returns if the code awaits it again. A sleep is parked only if no code depends on it, because a branch that has lost still runs on.
+// Under the rules of 0.4.0 (rules.js): parks a sleep or a `receive` that has lost a race
+// (links.js). A parked step is no longer pending, takes no signal and has no timer. It returns if
+// the code awaits it again. A sleep is parked only if no code depends on it, because a branch that
+// has lost still runs on.
 //
 //   wait       a sleep or a `receive`
 //   link       the record of a promise, with two counts (links.js)
@@ -37,7 +39,10 @@ export class WaitLink extends Link {
   }
 }
 
-/** Parks the waits that have lost, and brings back those that are awaited again. After a cancellation only those of cleanup return: they have `step.wait`. */
+/**
+ * Parks the waits that have lost, and brings back those that are awaited again. After a
+ * cancellation only those of cleanup return: they have `step.wait`.
+ */
 export const parkLosers = () => {
   for (const link of recounted) {
     const { step } = link
@@ -55,7 +60,10 @@ export const parkLosers = () => {
   recounted.clear()
 }
 
-/** Unparks the recent losers if the function has nothing else to wait for. It must depend on one in another way, such as a loop that sets a variable. */
+/**
+ * Unparks the recent losers if the function has nothing else to wait for. It must depend on one in
+ * another way, such as a loop that sets a variable.
+ */
 export const reviveLosers = () => {
   const waiter = new Link()
   for (const link of losers.splice(0)) waiter.hold(link)

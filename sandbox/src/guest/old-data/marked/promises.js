@@ -1,15 +1,24 @@
-// Under the rules of 0.4.0 (rules.js): patches `Promise`, so that each promise records what it waits for (links.js), and each callback runs in a frame that
-// tells whether it is cleanup (frames.js).
+// Under the rules of 0.4.0 (rules.js): patches `Promise`, so that each promise records what it
+// waits for (links.js), and each callback runs in a frame that tells whether it is cleanup
+// (frames.js).
 //
-//   link     the record of a promise. It `hold`s the links that it waits for, until it `release`s them. A sleep or a `receive` that none holds has lost a race
-//   frame    the link of one call of an async function or of a callback. `current` is the one that is running
-//   told     what a frame knows of the run's cancellation. Once it has caught that error, its further code is cleanup, and may still begin steps
-//   mark     a call that the bundler inserts into the workflow's code. `site` numbers the marked functions
-//   handler  a callback for errors, or that of `.finally`. A frame's `outerBlocks` counts the handlers that it runs inside, and makes it cleanup if above 0.
-//            Its `origin` is the site of the first handler that has led to it
-//   scope    an outermost handler, with all that it calls. It may sleep once it has begun a step (`hasStep`). `isPause`: it only waits before a retry
-//   hasCode  code with effects runs when the link's source settles. `isPassive`: the link only hands a value on, and waits only while it is awaited
-//   suspend  sets a frame's `interrupt`, by which a cancellation can fail its wait. It is unset when the wait is over, so `once` tests it for "settled"
+//   link     the record of a promise. It `hold`s the links that it waits for, until it `release`s
+//            them. A sleep or a `receive` that none holds has lost a race
+//   frame    the link of one call of an async function or of a callback. `current` is the one that
+//            is running
+//   told     what a frame knows of the run's cancellation. Once it has caught that error, its
+//            further code is cleanup, and may still begin steps
+//   mark     a call that the bundler inserts into the workflow's code. `site` numbers the marked
+//            functions
+//   handler  a callback for errors, or that of `.finally`. A frame's `outerBlocks` counts the
+//            handlers that it runs inside, and makes it cleanup if above 0. Its `origin` is the
+//            site of the first handler that has led to it
+//   scope    an outermost handler, with all that it calls. It may sleep once it has begun a step
+//            (`hasStep`). `isPause`: it only waits before a retry
+//   hasCode  code with effects runs when the link's source settles. `isPassive`: the link only
+//            hands a value on, and waits only while it is awaited
+//   suspend  sets a frame's `interrupt`, by which a cancellation can fail its wait. It is unset
+//            when the wait is over, so `once` tests it for "settled"
 import { rules } from '../../host.js'
 import { execution } from '../../workflows/execution.js'
 import { then } from '../../workflows/steps.js'
@@ -17,9 +26,15 @@ import { isCleanupFailure } from './cleanup.js'
 import { callInFrame, current, Frame, retry, TOLD, within } from './frames.js'
 import { linked, linkOf } from './links.js'
 
-/** @typedef {((...args: unknown[]) => unknown) & { isInert?: boolean }} Callback an inert one has no effects */
+/**
+ * @typedef {((...args: unknown[]) => unknown) & { isInert?: boolean }} Callback an inert one has no
+ *   effects
+ */
 
-/** A promise that waits for several others: that of `Promise.race` or a relative, or one that the author has constructed. */
+/**
+ * A promise that waits for several others: that of `Promise.race` or a relative, or one that the
+ * author has constructed.
+ */
 class Group extends Frame {
   isDecided = false
 
@@ -29,7 +44,10 @@ class Group extends Frame {
     this.kind = kind
   }
 
-  /** A promise of the group has settled. @param {Frame} member @param {boolean} isRejected @param {unknown} result */
+  /**
+   * A promise of the group has settled. @param {Frame} member @param {boolean} isRejected @param
+   * {unknown} result
+   */
   hear({ told }, isRejected, result) {
     const { kind } = this
     // The first error hides all later ones, and so it would hide a branch whose cleanup fails.
@@ -49,14 +67,17 @@ const hasEffects = (callback) => typeof callback === 'function' && !callback.isI
 let isInFinally = false
 
 /**
- * Replaces `then`. The derived promise gets a frame, which waits for this promise, runs the callback, and learns whether it has caught the cancellation.
+ * Replaces `then`. The derived promise gets a frame, which waits for this promise, runs the
+ * callback, and learns whether it has caught the cancellation.
  * @this {Promise<unknown>} @param {Callback} [onValue] @param {Callback} [onError]
  */
 function tracedThen(onValue, onError) {
   const source = linkOf(this)
   const frame = new Frame(current)
   const group = current instanceof Group ? current : undefined
-  /** @type {(callback: Callback | undefined, isRejected: boolean) => (result: unknown) => unknown} */
+  /**
+   * @type {(callback: Callback | undefined, isRejected: boolean) => (result: unknown) => unknown}
+   */
   const reaction = (callback, isRejected) => (result) => {
     const isHandled = typeof callback === 'function'
     if (isRejected) frame.threw(result, source)
@@ -117,7 +138,10 @@ const tracePromises = () => {
   }
 }
 
-/** Marks the author's `new Promise`, which is often a race or a wait. @param {(resolve: Callback, reject: Callback) => void} executor */
+/**
+ * Marks the author's `new Promise`, which is often a race or a wait. @param {(resolve: Callback,
+ * reject: Callback) => void} executor
+ */
 const construct = (executor) => {
   if (typeof executor !== 'function') return new Promise(executor)
   const group = new Group('constructed')
@@ -139,7 +163,10 @@ const construct = (executor) => {
   return linked(promise, group)
 }
 
-/** Marks the author's argument of `.then`, `.catch` or `.finally`. @param {unknown} callback @param {number} site */
+/**
+ * Marks the author's argument of `.then`, `.catch` or `.finally`. @param {unknown} callback @param
+ * {number} site
+ */
 const markCallback = (callback, site, isHandler = false, isInert = false, isPause = false) => {
   if (typeof callback !== 'function') return callback
   /** @this {unknown} @param {unknown[]} args */
@@ -159,7 +186,8 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
     } catch (error) {
       throw frame.threw(error)
     }
-    // A cancelled run does not end while a suspended frame cleans up. So the handler awaits its promise, as if inside a `try` (the `true`).
+    // A cancelled run does not end while a suspended frame cleans up. So the handler awaits its
+    // promise, as if inside a `try` (the `true`).
     if (!isHandler || !(result instanceof Promise)) return result
     return linked(/** @type {Promise<unknown>} */ (frame.wait(result, 0, true)), frame)
   }

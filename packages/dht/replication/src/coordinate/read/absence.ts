@@ -1,10 +1,13 @@
-// The rules by which a read concludes that an object does not exist. An empty answer proves little, because a fallback or a new home knows
-// nothing of most objects. What the read needs depends on the request:
+// The rules by which a read concludes that an object does not exist. An empty answer proves little,
+// because a fallback or a new home knows nothing of most objects. What the read needs depends on
+// the request:
 //
-//   a get   R homes must confirm that the object is absent, and so must R former homes. The same holds for any request without `maybeNew`.
-//   a put   With a context it needs no confirmation, because its version becomes a sibling of any that the read has missed (`maybeNew`).
-//   a set   It must replace the existing value, so it searches as far as a get. It fails if a node withholds its copy (`replaces`).
-//           So does a put without a context.
+//   a get   R homes must confirm that the object is absent, and so must R former homes. The same
+//           holds for any request without `maybeNew`.
+//   a put   With a context it needs no confirmation, because its version becomes a sibling of any
+//           that the read has missed (`maybeNew`).
+//   a set   It must replace the existing value, so it searches as far as a get. It fails if a node
+//           withholds its copy (`replaces`). So does a put without a context.
 import { type NodeId, type Quorum, someOf } from '@halley/model'
 import type { ReadAnswers } from './answers.ts'
 import type { ReadPlan } from './plan.ts'
@@ -33,8 +36,9 @@ export function needsConfirmation(
 }
 
 /**
- * How many homes have confirmed that there is no object, or how many former homes if that is fewer. It is 0 if the object may be where the
- * read cannot see it: at a node that this one has yet to meet, that withholds it or that is down, or in transit from W leaving nodes.
+ * How many homes have confirmed that there is no object, or how many former homes if that is fewer.
+ * It is 0 if the object may be where the read cannot see it: at a node that this one has yet to
+ * meet, that withholds it or that is down, or in transit from W leaving nodes.
  */
 export function confirmations({ leaving, isJoining }: ReadPlan, evidence: Evidence): number {
   const { quorum, answers, homes, formerHomes, mayBeHidden } = evidence

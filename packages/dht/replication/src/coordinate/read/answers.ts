@@ -1,11 +1,13 @@
 // Collects the answers to one read, and merges them.
 //
-// Rivals are objects that were created independently under one key, for example during a partition. On an open network, each home votes for
-// the one that it held first (model/record/seniority.ts). While the vote is undecided, an answer that knows only one rival counts as a vote for it.
+// Rivals are objects that were created independently under one key, for example during a partition.
+// On an open network, each home votes for the one that it held first (model/record/seniority.ts).
+// While the vote is undecided, an answer that knows only one rival counts as a vote for it.
 //
 // Invariants:
 // 1. `record` is the merge of the latest answer of every node.
-// 2. While all answers are equal, which they nearly always are, nothing is merged and no node is stale.
+// 2. While all answers are equal, which they nearly always are, nothing is merged and no node is
+//    stale.
 import {
   EMPTY_RECORD,
   isContested,
@@ -64,7 +66,10 @@ export class ReadAnswers {
     return this.#merged
   }
 
-  /** All answers, merged with the reader's own copy, which is not among them if the reader is not a home. */
+  /**
+   * All answers, merged with the reader's own copy, which is not among them if the reader is not a
+   * home.
+   */
   recordWith(own: ObjectRecord): ObjectRecord {
     return this.#withVotes(mergeToFit(this.record, own))
   }

@@ -1,13 +1,17 @@
-// Searches for the former homes of a key, when a read has found no object. Nodes that join near a key become its homes before they have
-// received the object:
+// Searches for the former homes of a key, when a read has found no object. Nodes that join near a
+// key become its homes before they have received the object:
 //
-//   [ X, Y, Z | A, B, C, … ]      X, Y and Z have just joined. Only the "former homes" A, B and C have the object.
+//   [ X, Y, Z | A, B, C, … ]      X, Y and Z have just joined. Only the "former homes" A, B and C
+//                                 have the object.
 //
-// So the search goes down the preference list until it has passed N nodes that are early or not new:
+// So the search goes down the preference list until it has passed N nodes that are early or not
+// new:
 //
-//   new         The node became a home recently (by default, within ten minutes), or seems so because this node has just started.
+//   new         The node became a home recently (by default, within ten minutes), or seems so
+//               because this node has just started.
 //   latecomer   The node is new, and does not merely seem so.
-//   early       The node became a home before anything was stored, so it displaced no copy. It says so in its answer.
+//   early       The node became a home before anything was stored, so it displaced no copy. It says
+//               so in its answer.
 //
 //   idle ──► `begin` ──► within the list ──► `extend` reaches the end of the list ──► beyond the list
 //
@@ -48,7 +52,10 @@ export class FormerHomeSearch {
     return this.#phase !== 'idle'
   }
 
-  /** Returns the nodes of the first round: the spare homes, enough fallbacks to meet every write, and the nodes that are leaving. */
+  /**
+   * Returns the nodes of the first round: the spare homes, enough fallbacks to meet every write,
+   * and the nodes that are leaving.
+   */
   begin(quorum: Quorum): NodeId[] {
     const targets = this.#targets
     const further = nodesToMeetEveryWrite(quorum)
@@ -71,7 +78,10 @@ export class FormerHomeSearch {
     return toAsk
   }
 
-  /** The homes that the key had before the latecomers joined. Undefined if fewer than N other nodes are known. */
+  /**
+   * The homes that the key had before the latecomers joined. Undefined if fewer than N other nodes
+   * are known.
+   */
   formerHomes(n: number): NodeId[] | undefined {
     return this.#homesWithout(
       n,
@@ -80,8 +90,9 @@ export class FormerHomeSearch {
   }
 
   /**
-   * Whether the search covers N nodes that are early or not new. A node that has yet to answer counts for now, because it may turn out to be
-   * early. A latecomer gets that benefit only in the first round.
+   * Whether the search covers N nodes that are early or not new. A node that has yet to answer
+   * counts for now, because it may turn out to be early. A latecomer gets that benefit only in the
+   * first round.
    */
   #isFarEnough(quorum: Quorum): boolean {
     const { list, standings } = this.#plan
@@ -98,8 +109,8 @@ export class FormerHomeSearch {
   }
 
   /**
-   * If the list has N nodes that are not new, the search asks all nodes up to the Nth. Otherwise it doubles its reach, because only a node's
-   * answer tells whether it is early.
+   * If the list has N nodes that are not new, the search asks all nodes up to the Nth. Otherwise it
+   * doubles its reach, because only a node's answer tells whether it is early.
    */
   #askFurtherDown(n: number): NodeId[] {
     const { list, standings } = this.#plan
@@ -116,7 +127,10 @@ export class FormerHomeSearch {
     return this.#targets.askUnlisted(this.#displaced.filter((node) => !isDown(node)))
   }
 
-  /** The former homes beyond the end of the list. A list of fewer than REPLICAS nodes names the whole network, so there are none. */
+  /**
+   * The former homes beyond the end of the list. A list of fewer than REPLICAS nodes names the
+   * whole network, so there are none.
+   */
   #findDisplaced(n: number): NodeId[] {
     const { list, standings, around } = this.#plan
     const isFormer = (node: NodeId): boolean => !standings.isLatecomer(node)
@@ -127,7 +141,10 @@ export class FormerHomeSearch {
       .slice(0, lacking)
   }
 
-  /** The homes that the key would have without the nodes that came later. Undefined if fewer than N other nodes are known. */
+  /**
+   * The homes that the key would have without the nodes that came later. Undefined if fewer than N
+   * other nodes are known.
+   */
   #homesWithout(n: number, isLater: (node: NodeId) => boolean): NodeId[] | undefined {
     const former = [...this.#plan.list, ...this.#displaced]
       .filter((node) => !isLater(node))

@@ -1,7 +1,8 @@
-// Chooses the next nodes that one read asks, and remembers which ones it has asked. The caller decides when to ask more.
+// Chooses the next nodes that one read asks, and remembers which ones it has asked. The caller
+// decides when to ask more.
 //
-// A wide read asks all N homes, as Dynamo does. A narrow read asks only R, because their answers nearly always agree, and keeps the other
-// homes as spares.
+// A wide read asks all N homes, as Dynamo does. A narrow read asks only R, because their answers
+// nearly always agree, and keeps the other homes as spares.
 //
 //   spare home, or fallback ──► pending ──► answered
 //                                 ▲  └────► failed
@@ -77,7 +78,9 @@ export class ReadTargets {
     return narrow === undefined ? this.#askAll(homes) : this.#askSome(narrow(homes), r)
   }
 
-  /** Divides the list into homes and fallbacks again, and asks the nodes that the new quorum lacks. */
+  /**
+   * Divides the list into homes and fallbacks again, and asks the nodes that the new quorum lacks.
+   */
   switchTo(quorum: Quorum): NodeId[] {
     const isExcluded = (node: NodeId): boolean => this.#plan.isDown(node) || this.#asked.has(node)
     this.#fallbacks = new Fallbacks(this.#plan.list, quorum.n, isExcluded)
@@ -116,7 +119,8 @@ export class ReadTargets {
     for (const home of homes) {
       if (this.#covered.has(home)) continue
       this.#covered.add(home)
-      // If this home was asked already, it was a fallback for another home, which now needs a different one.
+      // If this home was asked already, it was a fallback for another home, which now needs a
+      // different one.
       if (this.#asked.has(home) || this.#plan.isDown(home)) toAsk.push(...this.askAnother())
       else toAsk.push(...this.#ask([home]))
     }

@@ -1,13 +1,15 @@
-// Ends doubts that are only due to this node's own absence (../outages.ts). A node that was off or cut off cannot tell which missing homes
-// were replaced meanwhile, so it asks the neighbours that it was apart from:
+// Ends doubts that are only due to this node's own absence (../outages.ts). A node that was off or
+// cut off cannot tell which missing homes were replaced meanwhile, so it asks the neighbours that
+// it was apart from:
 //
 //   ask    Which homes do you know?
 //   tell   These are up or missing, and I have been in touch for this long.
 //
-// A missing home that the neighbour does not list has been replaced. A node is "in touch" while it is a home, has seen another home, and is
-// past the doubts of its own restart.
+// A missing home that the neighbour does not list has been replaced. A node is "in touch" while it
+// is a home, has seen another home, and is past the doubts of its own restart.
 //
-// Invariant: advice changes a view of former homes only if the adviser has been in touch since before the view began.
+// Invariant: advice changes a view of former homes only if the adviser has been in touch since
+// before the view began.
 import { type Failure, type Millis, type NodeId, VIEW_MS } from '@halley/model'
 import { notice, type Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
@@ -15,10 +17,16 @@ import type { NeighbourChange, Neighbourhood } from './neighbourhood.ts'
 import type { View } from './view.ts'
 import type { Views } from './views.ts'
 
-/** How many of the nearest neighbours are asked for advice. Only the nearest have known the same nodes. */
+/**
+ * How many of the nearest neighbours are asked for advice. Only the nearest have known the same
+ * nodes.
+ */
 const ADVISERS = 10
 
-/** The most homes in a `tell` notice. A notice is sent as a failure (../inheritance.ts), and each detail of that is cut off after 4,096 characters. */
+/**
+ * The most homes in a `tell` notice. A notice is sent as a failure (../inheritance.ts), and each
+ * detail of that is cut off after 4,096 characters.
+ */
 const TOLD_HOMES = 372
 
 export class Advice {
@@ -76,7 +84,8 @@ export class Advice {
   /** Whether the node may know more about the view's missing homes than this one. */
   #mayAdvise(word: Word, view: View): boolean {
     if (!this.#views.isDoubtful(view)) return false
-    // A node outside a complete view has come too late, and one that has stayed has seen the same as this node.
+    // A node outside a complete view has come too late, and one that has stayed has seen the same
+    // as this node.
     const fate = view.homes.get(word)
     return fate === undefined ? !view.isComplete : fate !== 'stayed'
   }

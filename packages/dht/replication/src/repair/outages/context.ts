@@ -1,4 +1,5 @@
-// What the parts in this folder get from their node. ../outages.ts builds it, and explains how they work together.
+// What the parts in this folder get from their node. ../outages.ts builds it, and explains how they
+// work together.
 import type { Message, Millis, NodeId, PeerRules, Quorum, Tenures } from '@halley/model'
 import type { ReplicationOptions } from '../../options.ts'
 import type { Standings } from '../../preference-lists.ts'

@@ -1,13 +1,18 @@
-// Detects the outage of a whole region of the key space (../outages.ts). If all nodes of a large region go, its new homes are too far away
-// to have had them as neighbours. They notice instead that one of their Kademlia buckets is empty against all odds.
+// Detects the outage of a whole region of the key space (../outages.ts). If all nodes of a large
+// region go, its new homes are too far away to have had them as neighbours. They notice instead
+// that one of their Kademlia buckets is empty against all odds.
 //
-// A far bucket may merely have lost its few contacts. That does no harm, because nobody then asks this node for its keys.
+// A far bucket may merely have lost its few contacts. That does no harm, because nobody then asks
+// this node for its keys.
 import { type Key, type Millis, positionOf } from '@halley/model'
 import type { Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
 
-/** A Kademlia bucket is "deserted" if it is empty although this many nodes are nearer. Ids are random, so the odds of that being chance are 2^-32. */
+/**
+ * A Kademlia bucket is "deserted" if it is empty although this many nodes are nearer. Ids are
+ * random, so the odds of that being chance are 2^-32.
+ */
 const CROWD = 32
 
 export class DesertedBuckets {
@@ -17,7 +22,10 @@ export class DesertedBuckets {
   /** Since when each bucket has been deserted, by the wall clock. */
   #since = new Map<number, Millis>()
 
-  /** @param givenUpAt when an operator last declared the missing nodes lost. Buckets that were deserted by then no longer count */
+  /**
+   * @param givenUpAt when an operator last declared the missing nodes lost. Buckets that were
+   *   deserted by then no longer count
+   */
   constructor(context: OutageContext, neighbourhood: Neighbourhood, givenUpAt: () => Millis) {
     this.#context = context
     this.#neighbourhood = neighbourhood
@@ -37,7 +45,10 @@ export class DesertedBuckets {
       if (!filled.has(bucket)) this.#since.set(bucket, before.get(bucket) ?? this.#context.wall())
   }
 
-  /** When each bucket was deserted. With a key, only its own bucket counts, and only if this node is one of its homes. */
+  /**
+   * When each bucket was deserted. With a key, only its own bucket counts, and only if this node is
+   * one of its homes.
+   */
   desertedAt(key?: Key): Millis[] {
     const times: Millis[] = []
     for (const [bucket, at] of this.#since) {

@@ -1,8 +1,10 @@
-// Converts views of former homes (view.ts) to doubts and back. A doubt is the form in which an outage travels to a new home, which never saw
-// the former ones: the missing nodes, and the ranges of keys ("spans") that only they held. ../inheritance.ts sends doubts, and decides which to
+// Converts views of former homes (view.ts) to doubts and back. A doubt is the form in which an
+// outage travels to a new home, which never saw the former ones: the missing nodes, and the ranges
+// of keys ("spans") that only they held. ../inheritance.ts sends doubts, and decides which to
 // believe. The receiver keeps each as an inherited view.
 //
-// Invariant: inherited views are limited in total and for each sender, and never displace a view of this node's own.
+// Invariant: inherited views are limited in total and for each sender, and never displace a view of
+// this node's own.
 import { MEETING_MS, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
 import {
   DOUBTS_OF_A_NODE,
@@ -34,7 +36,10 @@ export class Doubts {
 
   // ── from views to doubts ──
 
-  /** The doubts to send to new homes, counting only nodes that have been gone for `ageMs`. Undefined if there is no outage at all. */
+  /**
+   * The doubts to send to new homes, counting only nodes that have been gone for `ageMs`. Undefined
+   * if there is no outage at all.
+   */
   olderThan(ageMs: Millis): Doubt[] | undefined {
     const views = this.#views
     const outages = views.all.filter((view) => views.isOutage(view))
@@ -50,7 +55,10 @@ export class Doubts {
     return doubts
   }
 
-  /** A slow node will soon be heard again, and one that is handing over will say that it has left. Neither counts as gone. */
+  /**
+   * A slow node will soon be heard again, and one that is handing over will say that it has left.
+   * Neither counts as gone.
+   */
   #hasBeenGone(word: Word, ageMs: Millis): boolean {
     const { standings, tenures, now } = this.#context
     const id = this.#neighbourhood.ids.get(word)
@@ -90,8 +98,9 @@ export class Doubts {
   // ── from doubts to views ──
 
   /**
-   * Whether a neighbour's doubt may be new to this node. If this node was already watching when the doubt began, it saw for itself what became of
-   * the nodes that it knew. A margin applies if the doubt names unknown nodes, which may have crashed just before this node came.
+   * Whether a neighbour's doubt may be new to this node. If this node was already watching when the
+   * doubt began, it saw for itself what became of the nodes that it knew. A margin applies if the
+   * doubt names unknown nodes, which may have crashed just before this node came.
    * @param inTouchMs for how long this node has been watching the homes (advice.ts)
    */
   isNews({ at, missing }: Doubt, inTouchMs: Millis): boolean {
@@ -101,7 +110,10 @@ export class Doubts {
     return inTouchMs <= ageMs + marginMs
   }
 
-  /** Keeps a neighbour's doubt as an inherited view, or merges its keys into the view of the same outage. */
+  /**
+   * Keeps a neighbour's doubt as an inherited view, or merges its keys into the view of the same
+   * outage.
+   */
   inherit(doubt: Doubt, teller: NodeId): 'added' | 'merged' | 'ignored' {
     if (doubt.spans.length === 0) return 'ignored'
     const views = this.#views

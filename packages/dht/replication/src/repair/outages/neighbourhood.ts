@@ -1,13 +1,18 @@
-// Tracks the homes around this node, for the detection of outages (../outages.ts): which are up, and what is known about those that were.
-// A home is named by its `Word`, the first 32 bits of its position.
+// Tracks the homes around this node, for the detection of outages (../outages.ts): which are up,
+// and what is known about those that were. A home is named by its `Word`, the first 32 bits of its
+// position.
 //
-// Invariant: `present` and `near` are sorted by distance from this node, and `near` is a subset of `present`.
+// Invariant: `present` and `near` are sorted by distance from this node, and `near` is a subset of
+// `present`.
 import { firstWord, type Key, LruMap, type Neighbour, type NodeId, positionOf } from '@halley/model'
 import { nearestTo } from '../home-ranges.ts'
 import type { Placed, Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
 
-/** A view has at most this many nodes, the nearest to this node. That is enough, because reads come here only for keys near this node. */
+/**
+ * A view has at most this many nodes, the nearest to this node. That is enough, because reads come
+ * here only for keys near this node.
+ */
 export const VIEW_NODES = 64
 
 interface Home extends Placed {
@@ -41,14 +46,20 @@ export class Neighbourhood {
   present: readonly Placed[] = []
   /** The nearest of them, which make up the next view. */
   near: readonly Word[] = []
-  /** The names of recent near homes. They are remembered because a node is no longer a neighbour when its `left` notice arrives. */
+  /**
+   * The names of recent near homes. They are remembered because a node is no longer a neighbour
+   * when its `left` notice arrives.
+   */
   readonly words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
   /** The machines and the ids of the homes that are near, or in a view. */
   readonly machines: Map<Word, string>
   readonly ids: Map<Word, NodeId>
   /** The nodes that have handed their copies over, and have not come back since. */
   readonly handedOver = new LruMap<Word, true>(VIEW_NODES)
-  /** The nodes that have said that they have no data folder. Each is its own value, so that they can be listed. */
+  /**
+   * The nodes that have said that they have no data folder. Each is its own value, so that they can
+   * be listed.
+   */
   readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
   readonly #context: OutageContext
 
@@ -68,7 +79,8 @@ export class Neighbourhood {
     }))
     const own = all.find(({ id }) => id === self)?.word ?? this.words.get(self) ?? 0
     const present = nearestTo(own, all, ({ word }) => word)
-    // A node that was only sighted would not say that it leaves, and a notice to it would take a connection.
+    // A node that was only sighted would not say that it leaves, and a notice to it would take a
+    // connection.
     const near = present.filter(({ isOnlySighted }) => !isOnlySighted).slice(0, VIEW_NODES)
 
     const formerNear = this.near

@@ -1,5 +1,6 @@
-// Limits how often the views of former homes (../outages.ts) are written to disk. Slow neighbours come and go every second, and keep all views
-// changing. So after storing more than a few views, the node pauses before the next store.
+// Limits how often the views of former homes (../outages.ts) are written to disk. Slow neighbours
+// come and go every second, and keep all views changing. So after storing more than a few views,
+// the node pauses before the next store.
 //
 // Invariant: a request during the pause is postponed to its end, never dropped.
 import type { Millis } from '@halley/model'

@@ -1,11 +1,13 @@
-// A view is the list of the homes before a change of neighbours (../outages.ts). It is open until this node has caught up, that is, compared
-// its copies with the new homes. A home that goes while the view is open may not have passed its copies on. So each home has a fate:
+// A view is the list of the homes before a change of neighbours (../outages.ts). It is open until
+// this node has caught up, that is, compared its copies with the new homes. A home that goes while
+// the view is open may not have passed its copies on. So each home has a fate:
 //
 //   stayed ──goes while the view is open──► missing ──returns──► returned, and the view opens again
 //                                              └──has handed over, or a neighbour knows better──► replaced
 //
 // Invariants:
-// 1. A home becomes missing only while the view is open. So nodes that fail one after the other cause no doubt: each view closes in between.
+// 1. A home becomes missing only while the view is open. So nodes that fail one after the other
+//    cause no doubt: each view closes in between.
 // 2. The fate `replaced` is final.
 // 3. `missing` holds exactly the homes whose fate is `missing`.
 import { HANDOVER_AT_MOST_MS, type LruMap, type Millis, type NodeId, VIEW_MS } from '@halley/model'
@@ -36,9 +38,14 @@ export class View {
   closesAt: Millis | undefined
   /** Whether this node stopped while the view was open. */
   readonly wasInterrupted: boolean
-  /** Whether this node had met all its neighbours when the view began. Any node outside the view has then come later. */
+  /**
+   * Whether this node had met all its neighbours when the view began. Any node outside the view has
+   * then come later.
+   */
   readonly isComplete: boolean
-  /** For an inherited view: the ranges of keys that it covers, and the neighbour that first sent it. */
+  /**
+   * For an inherited view: the ranges of keys that it covers, and the neighbour that first sent it.
+   */
   spans: readonly Span[] | undefined
   readonly teller: NodeId | undefined
   #wasOpenAtLastUpdate = false
@@ -57,12 +64,17 @@ export class View {
     return this.closesAt !== undefined
   }
 
-  /** Whether the view comes from a neighbour (doubts.ts), and not from this node's own observation. */
+  /**
+   * Whether the view comes from a neighbour (doubts.ts), and not from this node's own observation.
+   */
   get isInherited(): boolean {
     return this.spans !== undefined
   }
 
-  /** The homes of an inherited view that have just returned. New homes may have taken their place, and have yet to receive the copies from them. */
+  /**
+   * The homes of an inherited view that have just returned. New homes may have taken their place,
+   * and have yet to receive the copies from them.
+   */
   get returning(): Word[] {
     if (!this.isInherited || !this.isOpen) return []
     return [...this.homes.keys()].filter((word) => this.homes.get(word) === 'returned')
@@ -105,7 +117,10 @@ export class View {
     }
   }
 
-  /** Updates the fates of the missing homes that are up again. The view opens, so that their copies can arrive. */
+  /**
+   * Updates the fates of the missing homes that are up again. The view opens, so that their copies
+   * can arrive.
+   */
   markReturns(up: ReadonlySet<Word>, now: Millis): void {
     const openMs = this.isInherited ? HANDOVER_AT_MOST_MS : VIEW_MS.every
     for (const word of this.missing) {

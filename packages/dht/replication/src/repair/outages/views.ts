@@ -1,13 +1,16 @@
-// Keeps this node's views of former homes (view.ts), from their opening until they no longer matter. A view is "doubtful", and may put keys in
-// doubt, in two states:
+// Keeps this node's views of former homes (view.ts), from their opening until they no longer
+// matter. A view is "doubtful", and may put keys in doubt, in two states:
 //
 //   outage   At least N of its homes are awaited, so a key may have lost all its copies.
-//   wary     This node restarted less than ten minutes ago, and at least W of the homes are missing. Those may have outlived this node, and
-//            acknowledged writes that no other home has. Only the restart view, and views that were open at the stop, can be wary.
+//   wary     This node restarted less than ten minutes ago, and at least W of the homes are
+//            missing. Those may have outlived this node, and acknowledged writes that no other home
+//            has. Only the restart view, and views that were open at the stop, can be wary.
 //
-// The restart view has all homes from before the restart. They count as missing until they are seen again.
+// The restart view has all homes from before the restart. They count as missing until they are seen
+// again.
 //
-// Invariant: a view of this node's own is kept while it is open or doubtful, unless there are more than VIEWS of them.
+// Invariant: a view of this node's own is kept while it is open or doubtful, unless there are more
+// than VIEWS of them.
 import { type Millis, TRANSITION_MS, VIEW_MS } from '@halley/model'
 import type { Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
@@ -21,7 +24,10 @@ export class Views {
   readonly #context: OutageContext
   readonly #neighbourhood: Neighbourhood
   #all: View[] = []
-  /** The restart view. It becomes an ordinary view when it is no longer wary, or a neighbour shows that the network has kept running. */
+  /**
+   * The restart view. It becomes an ordinary view when it is no longer wary, or a neighbour shows
+   * that the network has kept running.
+   */
   #restart: View | undefined
   #restartedAt: Millis = 0
 
@@ -53,8 +59,8 @@ export class Views {
   }
 
   /**
-   * How many missing nodes cause a doubt after a restart: W, which is enough to have taken a write. With R + W <= N it is N, because the operator has
-   * accepted that reads miss writes.
+   * How many missing nodes cause a doubt after a restart: W, which is enough to have taken a write.
+   * With R + W <= N it is N, because the operator has accepted that reads miss writes.
    */
   get waryThreshold(): number {
     const { n, r, w } = this.#context.quorum()
@@ -95,14 +101,18 @@ export class Views {
   updateFates(change: NeighbourChange): void {
     const { own, up } = change
     for (const view of this.#all) {
-      // This node drops its copies while it hands over, so it must not count as a home that has stayed.
+      // This node drops its copies while it hands over, so it must not count as a home that has
+      // stayed.
       if (!up.has(own)) view.remove(own)
       view.markDepartures(change, this.#neighbourhood.handedOver)
       view.markReturns(up, this.#context.now())
     }
   }
 
-  /** A leaving node has handed over all its copies. Its notice may arrive before or after it has gone. */
+  /**
+   * A leaving node has handed over all its copies. Its notice may arrive before or after it has
+   * gone.
+   */
   markHandedOver(word: Word): void {
     this.#neighbourhood.handedOver.set(word, true)
     for (const view of this.#all) if (view.missing.has(word)) view.setFate(word, 'replaced')
@@ -140,7 +150,10 @@ export class Views {
 
   // ── restarts ──
 
-  /** The views to keep on disk. An interrupted view that is still wary is stored as open, so that it is wary after another restart too. */
+  /**
+   * The views to keep on disk. An interrupted view that is still wary is stored as open, so that it
+   * is wary after another restart too.
+   */
   get stored(): StoredView[] {
     return this.#all
       .filter((view) => this.#neighbourhood.withoutVolatile([...view.missing]).length > 0)
@@ -177,7 +190,10 @@ export class Views {
     if (this.#restart !== undefined && !this.isWary(this.#restart)) this.endRestart()
   }
 
-  /** Ends the restart if it is over. Returns the near homes that are up, and those that the restart view still waits for. */
+  /**
+   * Ends the restart if it is over. Returns the near homes that are up, and those that the restart
+   * view still waits for.
+   */
   refreshHomes(): Word[] {
     this.endRestartUnlessWary()
     const awaited = [...(this.#restart?.missing ?? [])]

@@ -1,10 +1,12 @@
-// Works out which missing homes a key waits for, and until when. Such a key is in doubt, and must not be reported as "not found"
-// (../outages.ts). There are four reasons to wait:
+// Works out which missing homes a key waits for, and until when. Such a key is in doubt, and must
+// not be reported as "not found" (../outages.ts). There are four reasons to wait:
 //
-// 1. A view of former homes shows an outage (views.ts), and all nodes in it that held the key are awaited.
+// 1. A view of former homes shows an outage (views.ts), and all nodes in it that held the key are
+//    awaited.
 // 2. A view is wary after this node's restart, and W nodes near the key are missing.
 // 3. The key lies in a region whose nodes have all gone (deserted-buckets.ts).
-// 4. A neighbour claims that the key is in doubt, and the claim has not been judged yet (../inheritance.ts).
+// 4. A neighbour claims that the key is in doubt, and the claim has not been judged yet
+//    (../inheritance.ts).
 import { type Key, type Millis, positionOf, REPLICAS } from '@halley/model'
 import { nearestTo } from '../home-ranges.ts'
 import { covers, type Doubt, type Word } from '../inheritance.ts'
@@ -16,7 +18,10 @@ import type { Neighbourhood } from './neighbourhood.ts'
 import type { View } from './view.ts'
 import type { Views } from './views.ts'
 
-/** One reason to refuse keys: the homes that are awaited, and until when by the wall clock. A deserted bucket has no known homes. */
+/**
+ * One reason to refuse keys: the homes that are awaited, and until when by the wall clock. A
+ * deserted bucket has no known homes.
+ */
 interface Wait {
   readonly homes: readonly Word[]
   readonly until: Millis
@@ -84,7 +89,10 @@ export class Waits {
     return { homes, until: views.waryUntil(view) }
   }
 
-  /** The nodes with a copy: the first N and, if these share a machine, the nearest node on another machine (../home-ranges.ts). */
+  /**
+   * The nodes with a copy: the first N and, if these share a machine, the nearest node on another
+   * machine (../home-ranges.ts).
+   */
   #holdersAmong(nearestFirst: readonly Word[]): Word[] {
     const { machines } = this.#evidence.neighbourhood
     const { n } = this.#context.quorum()

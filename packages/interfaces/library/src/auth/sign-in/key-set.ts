@@ -1,7 +1,8 @@
 // The public keys of an identity provider (a JWK set), from a file or a URL.
 //
-// The set is read again every five minutes, and when a JWT names an unknown key, because providers rotate their keys. If that fails, the last
-// good keys stay in use. jose's remote key set would instead refuse all users while the provider is down, and fetch for each of them.
+// The set is read again every five minutes, and when a JWT names an unknown key, because providers
+// rotate their keys. If that fails, the last good keys stay in use. jose's remote key set would
+// instead refuse all users while the provider is down, and fetch for each of them.
 import { createReadStream } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
@@ -11,10 +12,15 @@ import type { UntimedEvent } from '../../health/event-monitor.ts'
 
 const REFRESH_MS = 5 * 60_000
 
-/** The least time between two reads, so that JWTs with invented key ids cannot flood the provider. */
+/**
+ * The least time between two reads, so that JWTs with invented key ids cannot flood the provider.
+ */
 const COOLDOWN_MS = 2_000
 
-/** The timeout of a download. Together with the cooldown, it is well below the 10 s that clients wait. */
+/**
+ * The timeout of a download. Together with the cooldown, it is well below the 10 s that clients
+ * wait.
+ */
 const FETCH_MS = 5_000
 
 /** A real key set has a few kilobytes. */
@@ -43,7 +49,10 @@ export class KeySet {
     this.#log = log
   }
 
-  /** Reads the set again, after the cooldown. Concurrent callers share one read. A failure is left in `problem`. */
+  /**
+   * Reads the set again, after the cooldown. Concurrent callers share one read. A failure is left
+   * in `problem`.
+   */
   refresh(): Promise<void> {
     this.#refreshing ??= this.#refresh().finally(() => {
       this.#readAt = steadyMs()
@@ -86,7 +95,9 @@ export class KeySet {
   }
 }
 
-/** Redirects are not followed: the node connects only to the address that the operator has named. */
+/**
+ * Redirects are not followed: the node connects only to the address that the operator has named.
+ */
 async function download(url: string, closed: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
   const signal = AbortSignal.any([closed, AbortSignal.timeout(FETCH_MS)])
   const headers = { accept: 'application/jwk-set+json, application/json' }

@@ -1,6 +1,8 @@
-// Verifies the JWTs of the identity provider that the operator has named. Only the origin of a request does this (dht/model/src/login.ts).
+// Verifies the JWTs of the identity provider that the operator has named. Only the origin of a
+// request does this (dht/model/src/login.ts).
 //
-// The user's name is the issuer, `#` and the subject, because a subject is unique only within its issuer.
+// The user's name is the issuer, `#` and the subject, because a subject is unique only within its
+// issuer.
 import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import { HalleyError, type SignIn } from '@halley/local-client'
@@ -13,13 +15,19 @@ import { KeySet, type Keys } from './key-set.ts'
 /** Public-key algorithms only. With HS256, anybody could sign with the public key as the secret. */
 const ALGORITHMS = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519'.split(' ')
 
-/** How far the provider's clock may be ahead, for `nbf`. There is no such allowance for `exp`: the client gets a fresh JWT instead. */
+/**
+ * How far the provider's clock may be ahead, for `nbf`. There is no such allowance for `exp`: the
+ * client gets a fresh JWT instead.
+ */
 const SKEW_SECONDS = 60
 
 /** A client sends the same JWT with each request, so the signature is checked once. */
 const CACHED_JWTS = 2_048
 
-/** How often a watch checks its JWT again, because the signing key may have been withdrawn, or the clock may have been changed. */
+/**
+ * How often a watch checks its JWT again, because the signing key may have been withdrawn, or the
+ * clock may have been changed.
+ */
 const RECHECK_MS = 60_000
 
 const UNENCRYPTED = {
@@ -30,7 +38,10 @@ const UNENCRYPTED = {
   remedy: 'Give --jwt-keys an https URL, or a file'
 } as const
 
-/** Keycloak gives this audience to the access tokens of all applications in a realm. Only `azp` says which application a token is for. */
+/**
+ * Keycloak gives this audience to the access tokens of all applications in a realm. Only `azp` says
+ * which application a token is for.
+ */
 const REALM_AUDIENCE = 'account'
 
 const SHARED_AUDIENCE = {
@@ -52,10 +63,15 @@ export class Provider implements SignIn {
   readonly #issuer: string
   readonly #audiences: readonly string[]
   readonly #verified = new LruMap<string, Verified>(CACHED_JWTS)
-  /** Requests with the same JWT share one check, so they continue in the order in which they came. */
+  /**
+   * Requests with the same JWT share one check, so they continue in the order in which they came.
+   */
   readonly #verifying = new Map<string, Promise<Verified>>()
 
-  /** A node starts while its provider is down, but not with a bad file. @throws HalleyError PROVIDER_INVALID */
+  /**
+   * A node starts while its provider is down, but not with a bad file.
+   * @throws HalleyError PROVIDER_INVALID
+   */
   static async open(
     options: CreateNodeOptions,
     log: (event: UntimedEvent) => void
@@ -104,7 +120,10 @@ export class Provider implements SignIn {
     return verified
   }
 
-  /** Keeps checking a JWT for a watch. Rejects when the JWT is no longer valid, and resolves when the signal aborts. */
+  /**
+   * Keeps checking a JWT for a watch. Rejects when the JWT is no longer valid, and resolves when
+   * the signal aborts.
+   */
   async follow(jwt: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { expiresAt } = await this.verify(jwt)
@@ -160,13 +179,19 @@ export class Provider implements SignIn {
   }
 }
 
-/** The applications that a JWT is for. If `aud` is empty or Keycloak's shared audience, the application that it was issued to counts too. */
+/**
+ * The applications that a JWT is for. If `aud` is empty or Keycloak's shared audience, the
+ * application that it was issued to counts too.
+ */
 function audiencesOf({ aud = [], azp, client_id }: JWTPayload): unknown[] {
   const named = [aud].flat()
   return named.length === 0 || named.includes(REALM_AUDIENCE) ? [...named, azp ?? client_id] : named
 }
 
-/** The message does not suggest accepting the JWT's audience, which would let in the tokens of other applications. */
+/**
+ * The message does not suggest accepting the JWT's audience, which would let in the tokens of other
+ * applications.
+ */
 function wrongAudience({ aud, azp, client_id }: JWTPayload, expected: readonly string[]): string {
   const client = azp ?? client_id
   const issued = client === undefined ? '' : `, and it was issued to ${JSON.stringify(client)}`
@@ -174,7 +199,10 @@ function wrongAudience({ aud, azp, client_id }: JWTPayload, expected: readonly s
   return `its audience is ${JSON.stringify(aud) ?? 'missing'}${issued}. Ask the provider for a token whose audience is ${names}`
 }
 
-/** The claims of a verified JWT, with a bigint for each integer that a number cannot hold. Rounding would make two ids of 64 bits equal. */
+/**
+ * The claims of a verified JWT, with a bigint for each integer that a number cannot hold. Rounding
+ * would make two ids of 64 bits equal.
+ */
 function exactClaimsOf(jwt: string): unknown {
   const text = new TextDecoder().decode(Buffer.from(jwt.split('.')[1] as string, 'base64url'))
   return JSON.parse(text, (_, value: unknown, context?: { readonly source?: string }) => {
@@ -184,7 +212,10 @@ function exactClaimsOf(jwt: string): unknown {
   })
 }
 
-/** The claims of a JWT that one of the keys has signed, or undefined. Keys that the JWT itself brings or links to are ignored. */
+/**
+ * The claims of a JWT that one of the keys has signed, or undefined. Keys that the JWT itself
+ * brings or links to are ignored.
+ */
 async function claimsOf(
   jwt: string,
   keys: Parameters<typeof jwtVerify>[1]

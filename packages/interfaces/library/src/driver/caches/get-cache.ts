@@ -1,21 +1,28 @@
 // Cache of onGet results.
 //
-// A result is cached if the sandbox reports that the handler read neither the clock nor coordinates nor randomness, and if the object did not
-// change. The caller checks the first (`outcome.repeatable`, in handlers/translate-outcome.ts), and `isCacheable` the second. An identical get is then
-// answered from the cache in under 1 µs; running the handler takes about 20 µs.
+// A result is cached if the sandbox reports that the handler read neither the clock nor coordinates
+// nor randomness, and if the object did not change. The caller checks the first
+// (`outcome.repeatable`, in handlers/translate-outcome.ts), and `isCacheable` the second. An
+// identical get is then answered from the cache in under 1 µs; running the handler takes about
+// 20 µs.
 //
-// Gets are identical if all that the handler could read is equal, byte for byte: code, state, `local`, caller, payload, key and node. So no
-// object can be made to answer for another. A get with a capability (a token for a later reply) is never cached, because each token is
-// different. Nor is a signed call, which has an id of its own.
+// Gets are identical if all that the handler could read is equal, byte for byte: code, state,
+// `local`, caller, payload, key and node. So no object can be made to answer for another. A get
+// with a capability (a token for a later reply) is never cached, because each token is different.
+// Nor is a signed call, which has an id of its own.
 //
-// Budgets: the object is charged as if the handler had run. The node's CPU share is charged only the real cost.
+// Budgets: the object is charged as if the handler had run. The node's CPU share is charged only
+// the real cost.
 import { defined, type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
 import type { Invocation, Succeeded } from '@halley/objects'
 
 /** Size of the cache in bytes. */
 const MAX_BYTES = 8 * 1024 * 1024
 
-/** The limit on results of one object, for different callers or payloads. Even the last one is found in half a microsecond. */
+/**
+ * The limit on results of one object, for different callers or payloads. Even the last one is found
+ * in half a microsecond.
+ */
 export const MAX_RESULTS_PER_OBJECT = 64
 
 /** Overhead that is counted for each result, in bytes. */
@@ -24,7 +31,10 @@ const OVERHEAD_BYTES = 1_024
 /** This node, as handlers know it. */
 type NodeAddress = Readonly<Record<'id' | 'address', string>>
 
-/** What a repeatable result depends on, besides the key. With `withholdLocal`, the handler fails as soon as it uses `local`. */
+/**
+ * What a repeatable result depends on, besides the key. With `withholdLocal`, the handler fails as
+ * soon as it uses `local`.
+ */
 type Inputs = Pick<
   Invocation,
   'source' | 'hash' | 'signature' | 'caller' | 'state' | 'local' | 'withholdLocal' | 'payload'
@@ -44,7 +54,10 @@ interface CachedObject {
   uses: number
 }
 
-/** A busy object is moved to the front of the LRU order only once in this many uses, because that costs more than finding the result. */
+/**
+ * A busy object is moved to the front of the LRU order only once in this many uses, because that
+ * costs more than finding the result.
+ */
 const USES_PER_LRU_UPDATE = 16
 
 /** index.ts exports this class under the public name `Recollections`. */
@@ -91,7 +104,8 @@ export class GetCache {
     const entry = {
       given,
       node: { id: node.id, address: node.address },
-      // The handler changed nothing, so the outcome shares the bytes of the input instead of keeping its own.
+      // The handler changed nothing, so the outcome shares the bytes of the input instead of
+      // keeping its own.
       outcome: {
         ...unmeasured,
         remembered: true as const,
@@ -145,7 +159,8 @@ function isSame({ given: known, node }: CachedGet, asked: Invocation, here: Node
 
 type Caller = Invocation['caller']
 
-// All that handlers know of a caller. Coordinates do not count, because a run that reads them is not cached.
+// All that handlers know of a caller. Coordinates do not count, because a run that reads them is
+// not cached.
 function isSameCaller(a: Caller, b: Caller): boolean {
   return (
     a.id === b.id &&

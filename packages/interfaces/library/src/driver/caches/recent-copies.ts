@@ -1,8 +1,9 @@
-// Cache of this node's copies of objects that were recently read or written, in decoded form. A put, for example, needs each replica's copy
-// twice: to read it and to write it.
+// Cache of this node's copies of objects that were recently read or written, in decoded form. A
+// put, for example, needs each replica's copy twice: to read it and to write it.
 //
-// The cache holds only what is durable: a write takes its copy out, and puts the new one in when it is on the disk. Disk corruption is found by
-// reads that bypass the cache (`load` with `fresh`, in disk/disk.ts).
+// The cache holds only what is durable: a write takes its copy out, and puts the new one in when it
+// is on the disk. Disk corruption is found by reads that bypass the cache (`load` with `fresh`, in
+// disk/disk.ts).
 //
 // A new object enters the cache only when it is used again, and an export adds nothing. Bulk work
 // would evict the copies of requests, and the garbage collector would move each copy twice.

@@ -1,5 +1,6 @@
-// The node's cluster settings: the operator's options, and the stored cluster id. packages/dht/network/src/cluster decides who belongs to the
-// cluster. The id is stored as a note, a named text in the database.
+// The node's cluster settings: the operator's options, and the stored cluster id.
+// packages/dht/network/src/cluster decides who belongs to the cluster. The id is stored as a note,
+// a named text in the database.
 
 import { setTimeout } from 'node:timers/promises'
 import { type CreationFacts, type Input, type NodeOptions, ringStatusOf } from '@halley/cores'
@@ -33,7 +34,10 @@ const NOTE = 'cluster'
 
 const RETRY_MS = 1_000
 
-/** How the network tests that a peer is a Halley node: the peer has to answer this read. The cores never use the id 0 for a read. */
+/**
+ * How the network tests that a peer is a Halley node: the peer has to answer this read. The cores
+ * never use the id 0 for a read.
+ */
 const PROBE = {
   request: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
   answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),
@@ -80,7 +84,8 @@ export async function clusterOptions(init: ClusterInit) {
   const isEmpty = (): boolean => storage.count('record') === 0 && !init.holdsOrderedData()
   let last = kept
   let abandoning: Promise<void> | undefined
-  // The network calls this at each change (cluster/cluster-id.ts) and does not wait, so calls may overlap. Each writes the whole note.
+  // The network calls this at each change (cluster/cluster-id.ts) and does not wait, so calls may
+  // overlap. Each writes the whole note.
   const keep = async (next: StoredCluster): Promise<void> => {
     if (last.id !== undefined && next.id !== last.id) {
       const wasEmpty = isEmpty()
@@ -95,8 +100,8 @@ export async function clusterOptions(init: ClusterInit) {
     if (abandoning !== undefined) await abandoning
     if (!(await tryWrite(storage, [noteChange(NOTE, JSON.stringify(last))]))) init.onUnwritten()
   }
-  // Stored before the address book gets its first entry: from then on, a folder without this note has
-  // NO_CLUSTER_ID.
+  // Stored before the address book gets its first entry: from then on, a folder without this note
+  // has NO_CLUSTER_ID.
   await keep(kept)
   return {
     kept,
@@ -115,7 +120,10 @@ export async function clusterOptions(init: ClusterInit) {
   } as const
 }
 
-/** Removes the Raft groups of an empty node that has joined another cluster, because two sets of groups cannot be merged. */
+/**
+ * Removes the Raft groups of an empty node that has joined another cluster, because two sets of
+ * groups cannot be merged.
+ */
 async function abandonGroups({ storage, feed, started, onUnwritten }: ClusterInit): Promise<void> {
   feed({ type: 'order.abandon' })
   await started
@@ -167,10 +175,12 @@ function firstWrite(disk: DiskHealth, isEmpty: () => boolean): Promise<void> {
 }
 
 /**
- * Determines the `creator`: the node that generated the cluster id, which is the first candidate for creating the Raft groups of ordered objects.
+ * Determines the `creator`: the node that generated the cluster id, which is the first candidate
+ * for creating the Raft groups of ordered objects.
  *
- * If this node has never shared its id with another, it generated the id itself, whichever release of Halley it ran then. It is still not the
- * creator if it was told to join others: it generated an id only because they were unreachable, and their cluster has a creator already.
+ * If this node has never shared its id with another, it generated the id itself, whichever release
+ * of Halley it ran then. It is still not the creator if it was told to join others: it generated an
+ * id only because they were unreachable, and their cluster has a creator already.
  */
 export function creationFactsOf(
   { id, maker, isShared }: StoredCluster,
@@ -182,8 +192,9 @@ export function creationFactsOf(
 }
 
 /**
- * For a database that is a copy, which may be older than the Raft groups. If this node generated the cluster id, it forgets that: the `maker` of the
- * id is the first candidate for creating the groups, and the copy may not show that they exist.
+ * For a database that is a copy, which may be older than the Raft groups. If this node generated
+ * the cluster id, it forgets that: the `maker` of the id is the first candidate for creating the
+ * groups, and the copy may not show that they exist.
  */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   const { maker, ...kept } = readJsonNote<StoredCluster>(storage, NOTE) ?? {}
@@ -223,7 +234,10 @@ export function clusterSettings({
   return { ...(name === undefined ? {} : { name }), secrets: texts, secretOptional }
 }
 
-/** Normalizes a secret, so that it does not depend on the editor that saved it: no byte order mark, and no white space around it. */
+/**
+ * Normalizes a secret, so that it does not depend on the editor that saved it: no byte order mark,
+ * and no white space around it.
+ */
 function normalizeSecret(secret: string): string {
   return secret.replace(/\r\n?/g, '\n').trim().normalize()
 }

@@ -1,5 +1,6 @@
-// Helpers for a node that places keys in the overlay. They tell the cores who the node's neighbours are, and word the log's lines about probation
-// and about handing over copies. packages/dht/membership/src/overlay/standing.ts makes the decisions.
+// Helpers for a node that places keys in the overlay. They tell the cores who the node's neighbours
+// are, and word the log's lines about probation and about handing over copies.
+// packages/dht/membership/src/overlay/standing.ts makes the decisions.
 import { onDemand } from '@halley/clock'
 import type { Input } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
@@ -9,7 +10,10 @@ import type { UntimedEvent } from '../../health/event-monitor.ts'
 /** The changes of the neighbours within this time are reported together. */
 const BATCH_MS = 1_000
 
-/** Calls `act` within `ms` milliseconds after the network's peers have changed. Returns a function that stops this. */
+/**
+ * Calls `act` within `ms` milliseconds after the network's peers have changed. Returns a function
+ * that stops this.
+ */
 export function everyChange(network: Network, ms: number, act: () => void): () => void {
   let seen = network.revision
   const check = onDemand(ms, () => {
@@ -24,8 +28,9 @@ export function everyChange(network: Network, ms: number, act: () => void): () =
 }
 
 /**
- * Tells the cores the node's neighbours now, and whenever they change. They determine for which keys the node is a home.
- * `check` looks for a change at once, instead of with the next batch. `repeat` tells them even without one.
+ * Tells the cores the node's neighbours now, and whenever they change. They determine for which
+ * keys the node is a home. `check` looks for a change at once, instead of with the next batch.
+ * `repeat` tells them even without one.
  */
 export function watchNeighbours(
   network: Network,

@@ -1,5 +1,5 @@
-// The start of a node with ring placement, in which the cluster has an explicit member list (docs/operate/layout.md). Checks that the
-// operator's options fit the stored membership.
+// The start of a node with ring placement, in which the cluster has an explicit member list
+// (docs/operate/layout.md). Checks that the operator's options fit the stored membership.
 import { steadyMs } from '@halley/clock'
 import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
@@ -38,7 +38,8 @@ export function checkRingStatus(
       `this data folder belongs to a ring of ${stored.partitions} partitions, not ${partitions}; their number cannot be changed`
     )
   }
-  // If copies or memberships remain, the node crashed while it was leaving the ring, and resumes leaving.
+  // If copies or memberships remain, the node crashed while it was leaving the ring, and resumes
+  // leaving.
   if (ringStatus !== 'left' || rejoin || held > 0) return
   throw new HalleyError(
     'NODE_LEFT',
@@ -63,7 +64,10 @@ export function ringStart(
 const RING_PEER_WAIT_MS = 3_000
 const POLL_MS = 10
 
-/** Waits a moment until a new node knows another member. Before that it is alone in its ring, and its clients would find nothing. */
+/**
+ * Waits a moment until a new node knows another member. Before that it is alone in its ring, and
+ * its clients would find nothing.
+ */
 export async function waitForRingPeer({ membership }: Node): Promise<void> {
   const end = steadyMs() + RING_PEER_WAIT_MS
   while (membership?.members.length === 1 && steadyMs() < end)
@@ -79,8 +83,8 @@ export function usableAddresses({
   return peerAddresses(addresses).map(String)
 }
 
-// The addresses that this node publishes in the ring, with loopback addresses last. An address that is too long loses the node's id, which the
-// ring has anyway.
+// The addresses that this node publishes in the ring, with loopback addresses last. An address that
+// is too long loses the node's id, which the ring has anyway.
 function advertisable(addresses: readonly string[]): string[] {
   const shortened = (address: string): string =>
     address.length > MEMBER_ADDRESS_CHARACTERS && !address.includes('/p2p-circuit')

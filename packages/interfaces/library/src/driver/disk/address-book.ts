@@ -1,5 +1,6 @@
-// The persistent address book: the addresses of other nodes, and the ports of this one. With it, a restarted node finds its network without
-// bootstrap addresses, and other nodes find it at its former address.
+// The persistent address book: the addresses of other nodes, and the ports of this one. With it, a
+// restarted node finds its network without bootstrap addresses, and other nodes find it at its
+// former address.
 
 import type { PeerView } from '@halley/network'
 import type { Storage } from '@halley/storage'

@@ -1,11 +1,12 @@
-// Creates the data folder if it is missing, private to its user, and refuses one that cannot be used.
+// Creates the data folder if it is missing, private to its user, and refuses one that cannot be
+// used.
 import { existsSync, mkdirSync, type Stats, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { HalleyError } from '@halley/local-client'
 
 /**
- * Creates the missing folders one by one. Node's recursive mkdir never returns on file systems that report a missing parent for every new
- * entry, as /proc does.
+ * Creates the missing folders one by one. Node's recursive mkdir never returns on file systems that
+ * report a missing parent for every new entry, as /proc does.
  *
  * @param stat statSync, or a double with which tests imitate other systems
  * @throws HalleyError NOT_A_FOLDER, FOLDER_UNUSABLE

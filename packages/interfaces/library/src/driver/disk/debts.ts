@@ -1,8 +1,10 @@
-// Persists the debts of objects and owning nodes, so that a restart does not reset their rate limits (dht/objects/src/budgets/debts.ts). A debt is a
-// CPU or traffic budget that is overdrawn or under a penalty. Each has one entry:
+// Persists the debts of objects and owning nodes, so that a restart does not reset their rate
+// limits (dht/objects/src/budgets/debts.ts). A debt is a CPU or traffic budget that is overdrawn or
+// under a penalty. Each has one entry:
 //
 //   key    "debt" · kind · name, with a separator between
-//   value  left · at · penalty · easeAt · steppedAt (8 bytes each: see dht/objects/src/budgets/budget.ts)
+//   value  left · at · penalty · easeAt · steppedAt (8 bytes each: see
+//          dht/objects/src/budgets/budget.ts)
 
 import type { Effect, Input } from '@halley/cores'
 import { keyBytes, keyFromBytes } from '@halley/model'
@@ -20,7 +22,10 @@ const SEPARATOR = '\u0000'
 const KEY_PREFIX = `debt${SEPARATOR}`
 const KEYS_END = 'debt\u0001'
 
-/** Executes the effect `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
+/**
+ * Executes the effect `storage.owe`. If the disk refuses, the debts are forgiven at the next start,
+ * and `onUnwritten` is called.
+ */
 export function storeDebts(
   storage: Storage,
   debts: readonly Debt[],

@@ -1,6 +1,7 @@
-// Prepares a database that was restored from a backup, or copied from another data folder. The node may have kept running after the copy
-// was taken. Replicated records catch up from the other replicas, but nothing brings the replica-local state (`local`) up to date, so
-// handlers begin without it.
+// Prepares a database that was restored from a backup, or copied from another data folder. The node
+// may have kept running after the copy was taken. Replicated records catch up from the other
+// replicas, but nothing brings the replica-local state (`local`) up to date, so handlers begin
+// without it.
 import {
   bytesByOwner,
   indexKey,
@@ -18,7 +19,9 @@ import { diskSources } from './sources.ts'
 /** Changes in one write. */
 const BATCH = 1_000
 
-/** Removes `local` from all objects, and logs that. Idempotent, so the process may end at any time. */
+/**
+ * Removes `local` from all objects, and logs that. Idempotent, so the process may end at any time.
+ */
 export async function dropLocals(
   storage: Storage,
   log: (event: UntimedEvent) => void

@@ -1,5 +1,6 @@
-// Reads the storage's index of copies (dht/model/src/stored/index-entry.ts). It has each copy's digest, ordered by the key's hash. The node
-// reads all of it at the start to build its hash trees, and later asks for pages, for anti-entropy, garbage collection and exports.
+// Reads the storage's index of copies (dht/model/src/stored/index-entry.ts). It has each copy's
+// digest, ordered by the key's hash. The node reads all of it at the start to build its hash trees,
+// and later asks for pages, for anti-entropy, garbage collection and exports.
 
 import { guarded } from '@halley/clock'
 import type { Effect, Input } from '@halley/cores'
@@ -19,13 +20,19 @@ import { perStorage } from './per-storage.ts'
 type List = Extract<Effect, { type: 'storage.list' }>
 type Page = Extract<Input, { type: 'storage.listed' }>['page']
 
-/** Entries in a batch. A batch takes a few milliseconds, and requests are served between two batches. */
+/**
+ * Entries in a batch. A batch takes a few milliseconds, and requests are served between two
+ * batches.
+ */
 const BATCH = 1_000
 
 /** Entries that are read for one page, at most. That takes about one slice (../slices.ts). */
 const MAX_SCANNED = 1_024
 
-/** Anti-entropy needs the whole index, so a batch that could not be read is tried again after this time. */
+/**
+ * Anti-entropy needs the whole index, so a batch that could not be read is tried again after this
+ * time.
+ */
 const RETRY_MS = 30_000
 
 /** Feeds the cores the whole index, a batch at a time. Corrupt entries are counted and skipped. */
@@ -86,8 +93,9 @@ function scanPage(storage: Storage, { n, regions, after, max }: List['listing'])
 }
 
 /**
- * The index entry of a copy, even if its record cannot be read. The entry's key begins with the object's N (its number of replicas), which is
- * unknown without the record. So every N in use is tried, or every possible one while the index is still being read.
+ * The index entry of a copy, even if its record cannot be read. The entry's key begins with the
+ * object's N (its number of replicas), which is unknown without the record. So every N in use is
+ * tried, or every possible one while the index is still being read.
  */
 export function markOf(storage: Storage, key: Key): IndexMark | undefined {
   const { isRead, ns } = indexOf(storage)

@@ -1,8 +1,10 @@
-// Detects a disk that hangs or is slow, by how long it leaves writes waiting without completing any. It fails no write.
+// Detects a disk that hangs or is slow, by how long it leaves writes waiting without completing
+// any. It fails no write.
 //
 //   well ◄──► slow ──no write completes for DISK_HANGS_MS──► hung ──a commit takes less than that──► slow or well
 //
-// The watchdog counts polls, and hardly counts those that come late. So a pause of the process, or its lack of CPU, is not taken for a fault of the disk.
+// The watchdog counts polls, and hardly counts those that come late. So a pause of the process, or
+// its lack of CPU, is not taken for a fault of the disk.
 import { steadyMs } from '@halley/clock'
 import { DISK_HANGS_MS } from '@halley/cores'
 import type { Millis } from '@halley/model'
@@ -12,21 +14,29 @@ export type DiskPace = 'well' | 'slow' | 'hung'
 
 const POLL_MS = 50
 
-/** What a poll counts however late it is, so that a busy node notices a hung disk too, though later. */
+/**
+ * What a poll counts however late it is, so that a busy node notices a hung disk too, though later.
+ */
 const LATE_POLL_MS = 10
 
-/** A compaction makes writes wait for its last step, and competes with them for the disk. Time counts this much less meanwhile. */
+/**
+ * A compaction makes writes wait for its last step, and competes with them for the disk. Time
+ * counts this much less meanwhile.
+ */
 const COMPACTION_DIVISOR = 10
 
 /**
- * A disk is slow once this many commits have each taken SLOW_COMMIT_MS, or fewer have taken SLOW_TOTAL_MS together. One that takes less than half of
- * SLOW_COMMIT_MS resets both counts.
+ * A disk is slow once this many commits have each taken SLOW_COMMIT_MS, or fewer have taken
+ * SLOW_TOTAL_MS together. One that takes less than half of SLOW_COMMIT_MS resets both counts.
  */
 const SLOW_COMMITS = 10
 const SLOW_COMMIT_MS = 200
 const SLOW_TOTAL_MS = 10_000
 
-/** A disk that is not well gets a write this often, because it may get no others that would show its recovery. */
+/**
+ * A disk that is not well gets a write this often, because it may get no others that would show its
+ * recovery.
+ */
 const PROBE_MS = 1_000
 const PROBE = {
   space: 'meta',
@@ -47,7 +57,10 @@ export class DiskWatchdog {
   #slowCommits = 0
   #slowMs = 0
   #begun = 0
-  /** How many writes had begun by the end of the last slow commit. They have waited for it, so only a later one can show that the disk is fast. */
+  /**
+   * How many writes had begun by the end of the last slow commit. They have waited for it, so only
+   * a later one can show that the disk is fast.
+   */
   #delayed = 0
   #isCompleting = false
   #isClosed = false
@@ -103,7 +116,8 @@ export class DiskWatchdog {
     queueMicrotask(this.#committed)
   }
 
-  // A full queue refuses writes while the disk still hangs, so only the refusal of the last write shows that the disk has answered.
+  // A full queue refuses writes while the disk still hangs, so only the refusal of the last write
+  // shows that the disk has answered.
   readonly #refused = (): void => {
     this.#inFlight--
     if (this.#inFlight === 0) this.#committed()

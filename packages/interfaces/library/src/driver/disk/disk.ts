@@ -1,5 +1,6 @@
-// The storage adapter: carries out the disk reads and writes that the node's state machines (the cores) request as effects, and returns
-// each result as their next input. It turns bytes into records, and exceptions into failures.
+// The storage adapter: carries out the disk reads and writes that the node's state machines (the
+// cores) request as effects, and returns each result as their next input. It turns bytes into
+// records, and exceptions into failures.
 
 import type { Effect, Input } from '@halley/cores'
 import type { Counters } from '@halley/local-client'
@@ -69,7 +70,8 @@ export function load(storage: Storage, key: Key, fresh = false, isBulk = fresh):
   }
 }
 
-// Whether any object in the database has replica-local state (`local`). Most databases have none, and then no load has to look for it.
+// Whether any object in the database has replica-local state (`local`). Most databases have none,
+// and then no load has to look for it.
 function hasLocals(storage: Storage): boolean {
   const known = locals(storage)
   known.exist ??= storage.count('local') > 0
@@ -86,7 +88,10 @@ const MISSING: Failure = {
   details: { reason: 'CORRUPT_VALUE' }
 }
 
-/** Whether the error says that a copy can never be read again: its checksum is wrong, or its bytes are not a record. */
+/**
+ * Whether the error says that a copy can never be read again: its checksum is wrong, or its bytes
+ * are not a record.
+ */
 // `mark` is from the copy's index entry.
 function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
   if (!isDamage(error)) return {}
@@ -136,7 +141,8 @@ function bytesOf({ record, local }: Copy): number {
 /** @param before the stored copy, if it is in the cache */
 function write(storage: Storage, change: Store, before: Copy | undefined): Promise<void> {
   const { key, index, forgotten } = change
-  // Undefined if the change does not replace the record: a record is only written together with its index entry.
+  // Undefined if the change does not replace the record: a record is only written together with its
+  // index entry.
   const record = forgotten ? EMPTY_RECORD : index && change.record
   if (record === undefined) return storage.write(changesOf(storage, change))
   // If the cached copy has no code, the disk need not be read to learn which sources it uses.
@@ -150,8 +156,8 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
 }
 
 /**
- * The hashes of the sources that the stored copy uses (sources.ts). Empty if the copy cannot be read. Its source may then never be freed, unless
- * the copy that repairs it uses the same source.
+ * The hashes of the sources that the stored copy uses (sources.ts). Empty if the copy cannot be
+ * read. Its source may then never be freed, unless the copy that repairs it uses the same source.
  */
 function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   try {
@@ -164,7 +170,8 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
 }
 
 function changesOf(storage: Storage, change: Store): Change[] {
-  // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of timers. `forgotten`: the whole copy is dropped.
+  // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of
+  // timers. `forgotten`: the whole copy is dropped.
   const {
     key,
     record,
@@ -200,7 +207,10 @@ function changesOf(storage: Storage, change: Store): Change[] {
   return changes
 }
 
-/** The highest epoch (generation number) of any copy that this database had (dht/model/src/record/version.ts). */
+/**
+ * The highest epoch (generation number) of any copy that this database had
+ * (dht/model/src/record/version.ts).
+ */
 export function epochOf(storage: Storage): number {
   const bytes = storage.read('meta', keyBytes(EPOCH))
   return bytes === undefined ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)
@@ -208,7 +218,10 @@ export function epochOf(storage: Storage): number {
 
 const EPOCH = 'epoch'
 
-/** The uptime record that an earlier run has stored. It has two entries: `since` and `seenAt` in 16 bytes, and the whole record as JSON. */
+/**
+ * The uptime record that an earlier run has stored. It has two entries: `since` and `seenAt` in 16
+ * bytes, and the whole record as JSON.
+ */
 export function readUptime(storage: Storage): UptimeRecord | undefined {
   const bytes = storage.read('meta', keyBytes(UPTIME))
   if (bytes?.length !== 16) return undefined
@@ -220,7 +233,8 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
 }
 
 /**
- * Executes `storage.remember`. A refusal is ignored: a disk that refuses this write also refuses those of requests, which report the error.
+ * Executes `storage.remember`. A refusal is ignored: a disk that refuses this write also refuses
+ * those of requests, which report the error.
  */
 export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
   const value = Buffer.alloc(16)
@@ -232,7 +246,10 @@ export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
   ])
 }
 
-/** For a database that is a copy: forgets which other homes were away. Its node may begin another cluster, and must not wait for the old one's homes. */
+/**
+ * For a database that is a copy: forgets which other homes were away. Its node may begin another
+ * cluster, and must not wait for the old one's homes.
+ */
 export async function forgetOutages(storage: Storage): Promise<void> {
   const { outages, ...uptime } = readUptime(storage) ?? {}
   if (outages !== undefined) await writeNote(storage, FULL_UPTIME, JSON.stringify(uptime))
@@ -243,7 +260,10 @@ const UPTIME = 'attendance'
 /** The whole uptime record as JSON. */
 const FULL_UPTIME = 'absence'
 
-/** Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch for writes that it has missed. */
+/**
+ * Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch
+ * for writes that it has missed.
+ */
 export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, FULL_UPTIME].map(keyBytes)
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).

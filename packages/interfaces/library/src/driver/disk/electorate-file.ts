@@ -1,5 +1,6 @@
-// Stores the node's electorate: the nodes whose majority has to agree before the cluster's Raft groups are created
-// (packages/ordered/order/src/groups/electorate.ts). It is stored so that a restart does not make the node forget those that it cannot reach.
+// Stores the node's electorate: the nodes whose majority has to agree before the cluster's Raft
+// groups are created (packages/ordered/order/src/groups/electorate.ts). It is stored so that a
+// restart does not make the node forget those that it cannot reach.
 
 import { type Electorate, nextElectorate } from '@halley/cores'
 import type { PeerView } from '@halley/network'
@@ -22,7 +23,10 @@ export class ElectorateFile {
     this.current = { nodes, mayHaveForgotten }
   }
 
-  /** @param isSettled false just after a start, when the overlay has yet to meet the nodes that are up */
+  /**
+   * @param isSettled false just after a start, when the overlay has yet to meet the nodes that are
+   *   up
+   */
   async update(peers: readonly PeerView[], isSettled: boolean): Promise<void> {
     const { nodes: before } = this.current
     const awaited = isSettled ? [] : before.map((id) => ({ id, connected: false }))
@@ -31,7 +35,10 @@ export class ElectorateFile {
   }
 }
 
-/** Records that the node may have forgotten a vote, or that the groups exist. For a database that is a copy, or that replaces a lost one. */
+/**
+ * Records that the node may have forgotten a vote, or that the groups exist. For a database that is
+ * a copy, or that replaces a lost one.
+ */
 export function markForgetful(storage: Storage): Promise<void> {
   return writeNote(storage, NOTE, JSON.stringify({ ...read(storage), mayHaveForgotten: true }))
 }

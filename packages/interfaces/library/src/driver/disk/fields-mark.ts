@@ -1,5 +1,5 @@
-// Writes batches that may have tagged fields. The first one also stores FIELDS_MARK, which raises the format
-// of the database (dht/storage/src/format.ts).
+// Writes batches that may have tagged fields. The first one also stores FIELDS_MARK, which raises
+// the format of the database (dht/storage/src/format.ts).
 import { type Change, FIELDS_MARK, type Storage } from '@halley/storage'
 import { ifReadable } from './notes.ts'
 import { perStorage } from './per-storage.ts'
@@ -16,7 +16,10 @@ const markOf = perStorage((storage) => ({
   isStored: ifReadable(() => storage.read('meta', FIELDS_MARK)) !== undefined
 }))
 
-/** A full disk may refuse one batch and accept the next, so each carries the mark until one is durable. */
+/**
+ * A full disk may refuse one batch and accept the next, so each carries the mark until one is
+ * durable.
+ */
 export function writeMarked(storage: Storage, changes: readonly Change[]): Promise<void> {
   const mark = markOf(storage)
   if (mark.isStored) return storage.write(changes)

@@ -1,5 +1,5 @@
-// Persists the member list of a cluster with ring placement, so that a restarted node is a member before it has met others, and a node that
-// has left the ring stays out after a crash.
+// Persists the member list of a cluster with ring placement, so that a restarted node is a member
+// before it has met others, and a node that has left the ring stays out after a crash.
 
 import type { Input } from '@halley/cores'
 import {
@@ -14,7 +14,10 @@ import { noteChange, tryWrite } from './notes.ts'
 
 const NOTE = 'membership'
 
-/** Undefined if the disk is empty, or if the entry is damaged, which `onCorrupt` is told. Then the node learns from the other members. */
+/**
+ * Undefined if the disk is empty, or if the entry is damaged, which `onCorrupt` is told. Then the
+ * node learns from the other members.
+ */
 export function readMembership(storage: Storage, onCorrupt: () => void): Membership | undefined {
   try {
     const bytes = storage.read('meta', keyBytes(NOTE))

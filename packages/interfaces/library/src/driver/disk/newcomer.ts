@@ -1,5 +1,6 @@
-// Remembers that a node has never been a home beside another one. What it holds then, it has made alone, which must not spare it the probation of an open
-// network (dht/membership/src/overlay/roles.ts).
+// Remembers that a node has never been a home beside another one. What it holds then, it has made
+// alone, which must not spare it the probation of an open network
+// (dht/membership/src/overlay/roles.ts).
 import type { Storage } from '@halley/storage'
 import { noteChange, readJsonNote, tryWrite } from './notes.ts'
 

@@ -1,4 +1,5 @@
-// Reads and writes notes: small entries in the database about the node itself, such as its address book. Each has a name in the table `meta`.
+// Reads and writes notes: small entries in the database about the node itself, such as its address
+// book. Each has a name in the table `meta`.
 import { keyBytes, keyFromBytes, ModelError } from '@halley/model'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 
@@ -19,7 +20,10 @@ export function writeNote(
   return storage.write([noteChange(name, value)])
 }
 
-/** Resolves to false if the disk refuses the changes. For notes without which the node can keep running. */
+/**
+ * Resolves to false if the disk refuses the changes. For notes without which the node can keep
+ * running.
+ */
 export async function tryWrite(storage: Storage, changes: readonly Change[]): Promise<boolean> {
   try {
     await storage.write(changes)
@@ -31,8 +35,10 @@ export async function tryWrite(storage: Storage, changes: readonly Change[]): Pr
 }
 
 /**
- * Returns a function that stores the text of a note unless the disk has it already, and resolves to whether the disk has it then.
- * @param onFailure called if the disk refuses the text. The node keeps running, and the next call tries again
+ * Returns a function that stores the text of a note unless the disk has it already, and resolves to
+ * whether the disk has it then.
+ * @param onFailure called if the disk refuses the text. The node keeps running, and the next call
+ *   tries again
  * @param stored what the disk has now, if that is known
  */
 export function noteWriter(storage: Storage, name: string, onFailure: () => void, stored?: string) {

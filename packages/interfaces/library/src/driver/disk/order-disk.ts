@@ -1,5 +1,5 @@
-// The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk). Their keys
-// are stored under a prefix in the database's `meta` space.
+// The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk).
+// Their keys are stored under a prefix in the database's `meta` space.
 import {
   type Effect,
   type Input,
@@ -73,26 +73,37 @@ function unwritten(error: unknown): Input {
   throw error
 }
 
-/** Whether the node stores any data of ordered objects, if only the record that their groups were created. */
+/**
+ * Whether the node stores any data of ordered objects, if only the record that their groups were
+ * created.
+ */
 export function hasOrder(storage: Storage): boolean {
   for (const _ of orderDisk(storage).scan({ after: '', before: '\xff' })) return true
   return false
 }
 
-/** The changes that remove all that the groups have stored. The record of their creation goes last, so that no member outlives it. */
+/**
+ * The changes that remove all that the groups have stored. The record of their creation goes last,
+ * so that no member outlives it.
+ */
 export function* orderRemovals(storage: Storage): Generator<Change> {
   for (const [key] of orderDisk(storage).scan({ after: '', before: '\xff', reverse: true }))
     yield changeOf([key, null])
 }
 
-/** Removes the memberships from a database that is a backup or a copy. Returns how many there were. */
+/**
+ * Removes the memberships from a database that is a backup or a copy. Returns how many there were.
+ */
 export async function dropMembers(storage: Storage): Promise<number> {
   const changes = withoutMembers(orderDisk(storage))
   await storage.write(changes.map(changeOf))
   return changes.length
 }
 
-/** The log's line for a group whose data is damaged or unreadable, or for a peer whose groups were created separately from this node's. */
+/**
+ * The log's line for a group whose data is damaged or unreadable, or for a peer whose groups were
+ * created separately from this node's.
+ */
 export function orderEvent(
   effect: Effect & { type: 'order.damaged' | 'order.foreign' }
 ): UntimedEvent {

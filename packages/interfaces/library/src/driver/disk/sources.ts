@@ -1,12 +1,14 @@
-// Deduplicates code on disk. Many always-writable objects have the same source code, so this node's copies name it by its hash, and each
-// source is stored once and freed when no copy uses it. The entries are in the database's `meta` table:
+// Deduplicates code on disk. Many always-writable objects have the same source code, so this node's
+// copies name it by its hash, and each source is stored once and freed when no copy uses it. The
+// entries are in the database's `meta` table:
 //
 //   code HASH             the source
 //   code-use HASH KEY     the copy of this key names the source
 //   code-check HASH       a use has ended, and the source may have no other
 //
-// These entries change in the same batch as the copy, so no crash leaves a copy without its source. There is an entry for each use instead of a
-// counter, because a full disk may refuse one batch and accept the next. A replica stores only one change of a key at a time.
+// These entries change in the same batch as the copy, so no crash leaves a copy without its source.
+// There is an entry for each use instead of a counter, because a full disk may refuse one batch and
+// accept the next. A replica stores only one change of a key at a time.
 
 import type { StoredSources } from '@halley/cores'
 import {
@@ -39,7 +41,10 @@ class DiskSources implements StoredSources {
   readonly #adding = new CountMap<string>()
   /** Sources that a batch in flight removes. */
   readonly #removing = new Set<string>()
-  /** Whether the database has SHARED_CODE_MARK, which is written with the first source that is stored by its hash. */
+  /**
+   * Whether the database has SHARED_CODE_MARK, which is written with the first source that is
+   * stored by its hash.
+   */
   #hasSharedCode: boolean
 
   constructor(storage: Storage) {
@@ -88,7 +93,8 @@ class DiskSources implements StoredSources {
   ): Promise<void> {
     const stored = withoutSources(record, ({ source }) => source.length >= SHARED_CODE_CHARACTERS)
     const [before, after] = [this.#hasSharedCode ? used() : [], omittedSources(stored)]
-    // A copy whose source is damaged counts as a new use, so that its repair stores the source again.
+    // A copy whose source is damaged counts as a new use, so that its repair stores the source
+    // again.
     const added = after.filter((hash) => !before.includes(hash) || this.read(hash) === undefined)
     const ended = before.filter((hash) => !after.includes(hash))
     if (added.length + ended.length === 0) return writeMarked(this.#storage, batch(stored))
@@ -119,7 +125,10 @@ class DiskSources implements StoredSources {
     for (const name of this.#names(CHECK)) await this.#freeIfUnused(name.slice(CHECK.length))
   }
 
-  /** Frees the source if it has no use. A batch in flight that adds one calls this again when it ends. */
+  /**
+   * Frees the source if it has no use. A batch in flight that adds one calls this again when it
+   * ends.
+   */
   async #freeIfUnused(hash: string): Promise<void> {
     if (this.#adding.of(hash) > 0 || this.#removing.has(hash)) return
     try {

@@ -1,6 +1,6 @@
 // Stores which release of Halley each member of the cluster runs
-// (packages/dht/membership/src/peers/versions.ts). A restarted node then knows which formats the members that
-// are down can read.
+// (packages/dht/membership/src/peers/versions.ts). A restarted node then knows which formats the
+// members that are down can read.
 
 import type { StoredVersions } from '@halley/cores'
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'

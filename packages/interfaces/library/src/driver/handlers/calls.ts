@@ -1,5 +1,6 @@
-// Translates the network calls that handlers make (comet.get, put, delete, lookup, reads) and their results. The sandbox works with JavaScript
-// values, and the node's state machines (the cores) with encoded bytes.
+// Translates the network calls that handlers make (comet.get, put, delete, lookup, reads) and their
+// results. The sandbox works with JavaScript values, and the node's state machines (the cores) with
+// encoded bytes.
 import {
   decodeBoxed,
   defined,
@@ -95,8 +96,8 @@ function nodeAnswer(answer: NodeAnswer): Value {
 }
 
 /**
- * IP addresses of nodes by their ids, as this node reaches them. Handlers get them with the nodes, so that an object can choose nodes that
- * do not fail together.
+ * IP addresses of nodes by their ids, as this node reaches them. Handlers get them with the nodes,
+ * so that an object can choose nodes that do not fail together.
  */
 export type NodeAddresses = ReadonlyMap<string, string>
 

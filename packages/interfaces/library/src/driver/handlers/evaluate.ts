@@ -1,4 +1,5 @@
-// Runs handlers in the sandbox, with the cache of gets in front. The node's state machines (the cores) ask for that through job.ts.
+// Runs handlers in the sandbox, with the cache of gets in front. The node's state machines (the
+// cores) ask for that through job.ts.
 //
 //   invocation ──► cache of gets ──miss──► sandbox-event.ts ──► sandbox ──► translate-outcome.ts ──► outcome
 //
@@ -6,11 +7,13 @@
 //
 //   succeeded   The outcome has the new state, the reply and the handler's actions.
 //   failed      The handler threw or exceeded a limit, or its input or result is invalid.
-//   suspended   The handler awaits network calls. The outcome is a `Waiting`, whose `chain` names the handler for its `Resumption`.
+//   suspended   The handler awaits network calls. The outcome is a `Waiting`, whose `chain` names
+//               the handler for its `Resumption`.
 //
 // Invariants:
 // 1. A run stores nothing. The cores decide whether its outcome is committed.
-// 2. A batch gives at least one outcome. Each invocation in it sees the object as the last successful one left it.
+// 2. A batch gives at least one outcome. Each invocation in it sees the object as the last
+//    successful one left it.
 import { RowTransaction } from '@halley/class-model'
 import { evaluateRun, isRunBehind } from '@halley/classes'
 import {
@@ -53,8 +56,8 @@ import { eventOf } from './sandbox-event.ts'
 import { logRefusal, translateOutcome } from './translate-outcome.ts'
 
 /**
- * Runs an invocation, or resumes one that waited. The result is synchronous if the invocation is short enough to run inline. A handler's
- * failure is an outcome, never a rejection.
+ * Runs an invocation, or resumes one that waited. The result is synchronous if the invocation is
+ * short enough to run inline. A handler's failure is an outcome, never a rejection.
  */
 export function evaluate(
   sandbox: Sandbox,
@@ -65,7 +68,10 @@ export function evaluate(
   return outcomes instanceof Promise ? outcomes.then(([only]) => only) : outcomes[0]
 }
 
-/** What is kept while a handler is suspended, to build its outcome: the invocation with the source of its class, and its changes of rows so far. */
+/**
+ * What is kept while a handler is suspended, to build its outcome: the invocation with the source
+ * of its class, and its changes of rows so far.
+ */
 interface Begun {
   readonly invocation: Invocation
   rows(): RowTransaction | undefined
@@ -73,7 +79,10 @@ interface Begun {
 
 export type JobOutcomes = readonly [Outcome | Waiting, ...LaterOutcome[]]
 
-/** Runs an invocation as `evaluate` does, and then the first few of the invocations `behind` it (dht/objects/src/batch.ts). */
+/**
+ * Runs an invocation as `evaluate` does, and then the first few of the invocations `behind` it
+ * (dht/objects/src/batch.ts).
+ */
 export function evaluateJob(
   sandbox: Sandbox,
   asked: Invocation | Resumption,
@@ -87,7 +96,10 @@ export function evaluateJob(
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }
 
-/** Runs an event of a workflow. A workflow that is still replaying its journal keeps its cached heap: it would never finish otherwise. */
+/**
+ * Runs an event of a workflow. A workflow that is still replaying its journal keeps its cached
+ * heap: it would never finish otherwise.
+ */
 function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFacts) {
   return evaluateRun(invocation, (one) => {
     const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
@@ -96,11 +108,13 @@ function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFa
 }
 
 /**
- * Runs invocations of one object in turn, as one job of the sandbox. The first one gives the code, state, `local` and attachments (such as rows).
- * Each later one sees these as the last successful one left them.
+ * Runs invocations of one object in turn, as one job of the sandbox. The first one gives the code,
+ * state, `local` and attachments (such as rows). Each later one sees these as the last successful
+ * one left them.
  *
- * Returns the outcomes of the first few, at least one; the others have not run (`Batch`, in the sandbox's contract). A `Waiting` comes alone.
- * Only the first invocation's lines are logged at once. Each later outcome holds its lines until the cores accept it (`taken` in job.ts).
+ * Returns the outcomes of the first few, at least one; the others have not run (`Batch`, in the
+ * sandbox's contract). A `Waiting` comes alone. Only the first invocation's lines are logged at
+ * once. Each later outcome holds its lines until the cores accept it (`taken` in job.ts).
  */
 export function evaluateBatch(
   sandbox: Sandbox,
@@ -129,7 +143,10 @@ class Evaluation {
   readonly #laterFacts: OutcomeFacts
   /** The changes of rows, by the index of the invocation. */
   #transactions: RowTransaction[] | undefined
-  /** The state, the local state and the attachments, as the last successful invocation has left them. */
+  /**
+   * The state, the local state and the attachments, as the last successful invocation has left
+   * them.
+   */
   #state: Invocation['state']
   #local: Invocation['local']
   #changed: ChangedAttachments | undefined
@@ -157,7 +174,8 @@ class Evaluation {
         events.push({ event: eventOf(invocation, this.#node), rows })
       }
     } catch (error) {
-      // The batch ends before an event that cannot be decoded, which then fails as the first of the next.
+      // The batch ends before an event that cannot be decoded, which then fails as the first of the
+      // next.
       if (events.length === 0) return [logRefusal(first, this.#node, refused(error, NO_USAGE))]
     }
     // The sandbox returns a promise only if it could not run the batch at once.
@@ -176,7 +194,10 @@ class Evaluation {
     return this.#transactions[index]
   }
 
-  /** Translates the outcome of one event, and carries its changes over to the next. Returns whether the event has finished successfully. */
+  /**
+   * Translates the outcome of one event, and carries its changes over to the next. Returns whether
+   * the event has finished successfully.
+   */
   #take(found: StoredOutcome, index: number): boolean {
     const { attachments } = this.#first
     const invocation = index === 0 ? this.#first : this.#laterInvocation(index)

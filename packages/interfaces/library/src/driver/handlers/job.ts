@@ -1,7 +1,8 @@
-// Executes the effects with which the node's state machines (the cores) ask for handlers. It runs each through evaluate.ts, records the
-// metrics, and returns the outcome as an input for the cores.
+// Executes the effects with which the node's state machines (the cores) ask for handlers. It runs
+// each through evaluate.ts, records the metrics, and returns the outcome as an input for the cores.
 //
-// Invariant: a later handler of a batch is logged and counted only when the cores accept its outcome, because they may discard it.
+// Invariant: a later handler of a batch is logged and counted only when the cores accept its
+// outcome, because they may discard it.
 import { countRunEvent } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import type { Effect, FinishedInput, Node } from '@halley/cores'
@@ -39,7 +40,10 @@ export interface HandlerParts {
 
 export type RunEffect = Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>
 
-/** The handlers that are due together, of any objects. They run back to back, and what they know of the node is found once. */
+/**
+ * The handlers that are due together, of any objects. They run back to back, and what they know of
+ * the node is found once.
+ */
 export class Job {
   readonly #parts: HandlerParts
   readonly #facts: NodeFacts
@@ -62,7 +66,8 @@ export class Job {
 
   /**
    * Answers `sandbox.invoke` and `sandbox.resume`, at once if the sandbox can.
-   * @param asked the effect's invocation or resumption. For an instance, the source of its class has already replaced the stub
+   * @param asked the effect's invocation or resumption. For an instance, the source of its class
+   *   has already replaced the stub
    */
   run(effect: RunEffect, asked: Invocation | Resumption): FinishedInput | Promise<FinishedInput> {
     const since = steadyMs()
@@ -93,7 +98,10 @@ export class Job {
   }
 }
 
-/** Executes the effect `sandbox.taken`: the cores have accepted the outcome of a later call in a batch. Only now is that run logged and counted. */
+/**
+ * Executes the effect `sandbox.taken`: the cores have accepted the outcome of a later call in a
+ * batch. Only now is that run logged and counted.
+ */
 export function taken(
   parts: HandlerParts,
   { invocation, outcome }: Effect & { type: 'sandbox.taken' },

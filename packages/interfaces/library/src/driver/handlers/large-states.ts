@@ -1,5 +1,6 @@
-// Warns the author of a class whose state has grown large, in `halley dev`. Each call reads all of the state, and each change writes all
-// of it to the log, so such a class gets slow long before it reaches its limit.
+// Warns the author of a class whose state has grown large, in `halley dev`. Each call reads all of
+// the state, and each change writes all of it to the log, so such a class gets slow long before it
+// reaches its limit.
 
 import type { LogLine } from '@halley/local-client'
 import { bareKey, isOrdered, VALUE_BYTES } from '@halley/model'

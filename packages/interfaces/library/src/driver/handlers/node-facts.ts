@@ -21,11 +21,17 @@ export interface NodeFacts {
   readonly recollections?: GetCache | undefined
   /** Says whether to drop a cache of `comet.cached` now. Default: never. */
   readonly dropsCache?: (() => boolean) | undefined
-  /** Whether a suspended handler may resume in this thread instead of a worker (`Batch`, in the sandbox). Default: only for ordered objects. */
+  /**
+   * Whether a suspended handler may resume in this thread instead of a worker (`Batch`, in the
+   * sandbox). Default: only for ordered objects.
+   */
   readonly resumesInline?: boolean | undefined
   /** @deprecated Ignored: every member of a cluster decodes dates, maps and sets. */
   readonly checkTypes?: ((hasTypes: () => boolean) => Failure | undefined) | undefined
 }
 
-/** The facts for translating an outcome. In a batch, the log may be one that holds its lines back (held-log.ts). */
+/**
+ * The facts for translating an outcome. In a batch, the log may be one that holds its lines back
+ * (held-log.ts).
+ */
 export type OutcomeFacts = Omit<NodeFacts, 'logs'> & { readonly logs?: Logs | HeldLog | undefined }

@@ -1,5 +1,6 @@
-// Translates the result of a handler from the sandbox's form to that of the node's state machines (the cores): encoded values, timers in
-// milliseconds, and failures with details. Unchanged states keep the bytes that they had.
+// Translates the result of a handler from the sandbox's form to that of the node's state machines
+// (the cores): encoded values, timers in milliseconds, and failures with details. Unchanged states
+// keep the bytes that they had.
 
 import type { RowTransaction } from '@halley/class-model'
 import {
@@ -49,8 +50,9 @@ export function outcomeOf(outcome: Finished | Stored | Failed, invocation: Invoc
 }
 
 /**
- * Adds the steps of a long run of deployed code to its failure. A failed response has no usage, but the gateway that charges a visitor for the
- * run may be at another node. The steps are rounded down to a power of two, because exact numbers would be a side channel.
+ * Adds the steps of a long run of deployed code to its failure. A failed response has no usage, but
+ * the gateway that charges a visitor for the run may be at another node. The steps are rounded down
+ * to a power of two, because exact numbers would be a side channel.
  */
 function longRunOf({ usage }: Failed, { isDeployed }: Invocation): { steps?: number } {
   const steps = usage.steps + (usage.loading ?? 0)
@@ -59,7 +61,9 @@ function longRunOf({ usage }: Failed, { isDeployed }: Invocation): { steps?: num
 
 const LONG_RUN_STEPS = 2 ** 20
 
-/** The outcome with what its handler did with rows, or a failure if the object has no room for them. */
+/**
+ * The outcome with what its handler did with rows, or a failure if the object has no room for them.
+ */
 export function withRows(outcome: Outcome, transaction: RowTransaction | undefined): Outcome {
   if (transaction === undefined) return outcome
   const rows = transaction.usage
@@ -71,7 +75,8 @@ export function withRows(outcome: Outcome, transaction: RowTransaction | undefin
 }
 
 function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocation): Succeeded {
-  // The sandbox has checked the node's limits. The reply to a write travels in a field with a fixed limit, which the node's limits do not raise.
+  // The sandbox has checked the node's limits. The reply to a write travels in a field with a fixed
+  // limit, which the node's limits do not raise.
   const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
   const { decision, stateChanged, localChanged, handlers, actions } = outcome
   const success: Mutable<Succeeded> = {
@@ -144,14 +149,20 @@ function repliesOf(actions: readonly Action[]): { replies?: readonly LateReply[]
   throw new ModelError('VALUE_TOO_LARGE', message)
 }
 
-/** Total size of an event's replies: 10 KB for each of a thousand callers. That is an object's budget for a minute. */
+/**
+ * Total size of an event's replies: 10 KB for each of a thousand callers. That is an object's
+ * budget for a minute.
+ */
 const REPLIES_BYTES = 10_000_000
 
 export function usageOf({ instructions, steps, memory }: Usage): Usage {
   return { instructions, steps, memory }
 }
 
-/** The texts of an error come from the handler. They are cut so that they fit into a failure on the wire. */
+/**
+ * The texts of an error come from the handler. They are cut so that they fit into a failure on the
+ * wire.
+ */
 const MAX_ERROR_CHARACTERS = 2_000
 
 function failureOf({ code, message, ...rest }: Failed['error']): Failure {
@@ -163,7 +174,10 @@ function failureOf({ code, message, ...rest }: Failed['error']): Failure {
   return { code, message: message.slice(0, MAX_ERROR_CHARACTERS), details }
 }
 
-/** The outcome of an invocation that failed with this error. @throws `error` itself if it is not a ModelError */
+/**
+ * The outcome of an invocation that failed with this error.
+ * @throws `error` itself if it is not a ModelError
+ */
 export function refused(error: unknown, usage: Usage): Outcome {
   if (!(error instanceof ModelError)) throw error
   return { ok: false, failure: { code: error.code, message: error.message }, usage }

@@ -1,4 +1,5 @@
-// Builds the event that a handler sees from an invocation: decodes its values, and hides the fields that only nodes use.
+// Builds the event that a handler sees from an invocation: decodes its values, and hides the fields
+// that only nodes use.
 import {
   type Caller,
   classNameOf,
@@ -64,7 +65,10 @@ function payloadOf(payload: Uint8Array, source: string): Value {
     : value
 }
 
-/** Turns the marks of undefined arguments into the sandbox's `undefined`, if the stored class knows them. */
+/**
+ * Turns the marks of undefined arguments into the sandbox's `undefined`, if the stored class knows
+ * them.
+ */
 function argumentsOf(marked: readonly Value[], source: string): Value[] {
   const args = unmarkUndefined(marked, UNDEFINED)
   return args.includes(UNDEFINED) && !meaningOf(source).hasUndefinedArguments

@@ -1,16 +1,22 @@
-// Lazy sandbox. It is created for the first handler, and closed when no handler has run for a while, because it would add 50 % to the
-// memory of an idle node (docs/operate/resources.md).
+// Lazy sandbox. It is created for the first handler, and closed when no handler has run for a
+// while, because it would add 50 % to the memory of an idle node (docs/operate/resources.md).
 //
 //   none ──invoke──▶ starting ──▶ ready ──idle for SANDBOX_IDLE_MS──▶ none
 //
-// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the sandbox counts as stalled until a later attempt succeeds.
-// A chain (a suspended handler) is lost with its sandbox.
+// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the sandbox
+// counts as stalled until a later attempt succeeds. A chain (a suspended handler) is lost with its
+// sandbox.
 import type { Batch, CallResult, Failed, Invocation, Outcome, Sandbox } from '@halley/sandbox'
 
-/** A sandbox is closed after it has been idle for between one and two times this many milliseconds. */
+/**
+ * A sandbox is closed after it has been idle for between one and two times this many milliseconds.
+ */
 export const SANDBOX_IDLE_MS = 300_000
 
-/** A stalled node may get no further handlers, so it repeats a failed creation by itself after this time. */
+/**
+ * A stalled node may get no further handlers, so it repeats a failed creation by itself after this
+ * time.
+ */
 const RETRY_MS = 5_000
 
 type OnStalled = (isStalled: boolean) => void
@@ -38,7 +44,10 @@ export class SandboxOnDemand implements Sandbox {
     }
   }
 
-  /** Creates the sandbox ahead of the first handler. If that fails, the handler tries again and reports it. */
+  /**
+   * Creates the sandbox ahead of the first handler. If that fails, the handler tries again and
+   * reports it.
+   */
   warmUp(): void {
     if (!this.#closed && this.#sandbox === undefined) void this.#start()
   }
@@ -125,7 +134,8 @@ export class SandboxOnDemand implements Sandbox {
   }
 
   #closeIfIdle(): void {
-    // A stalled sandbox is idle because the node has stepped aside. It stays open, because only it can tell when its workers run again.
+    // A stalled sandbox is idle because the node has stepped aside. It stays open, because only it
+    // can tell when its workers run again.
     if (!this.#wasUsed && this.#inFlight === 0 && !this.#isStalled) void this.#end()
     this.#wasUsed = false
   }

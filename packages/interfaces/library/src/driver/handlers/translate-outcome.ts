@@ -1,8 +1,10 @@
-// Completes the run of a handler: translates the sandbox's outcome for the cores (outcomes.ts has the encoding), writes the object's log, and
-// caches a repeatable get. Two kinds of run are neither logged nor cached:
+// Completes the run of a handler: translates the sandbox's outcome for the cores (outcomes.ts has
+// the encoding), writes the object's log, and caches a repeatable get. Two kinds of run are neither
+// logged nor cached:
 //
 // - A trial, which only asks a class for its fields during an upgrade.
-// - A run that used `local`, the replica's private state, at a node other than the coordinator. That event runs again (`willBeRerun`).
+// - A run that used `local`, the replica's private state, at a node other than the coordinator.
+//   That event runs again (`willBeRerun`).
 import type { RowTransaction } from '@halley/class-model'
 import { namedFailure } from '@halley/local-client'
 import { markUndefined, meaningOf } from '@halley/model'
@@ -45,12 +47,14 @@ export function translateOutcome(
   const marked = outcome.ok && outcome.actions.length > 0 ? withMarks(outcome, invocation) : outcome
   const translated = withRows(outcomeOf(marked, invocation), rows)
   if (willBeRerun(invocation, translated) || invocation.isTrial) return translated
-  // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
+  // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure
+  // is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
 
   node.logs?.heard(key, event, outcome, invocation)
-  // `heard` has logged a failure of the handler itself, but not one of the translation, such as a state that is too large.
+  // `heard` has logged a failure of the handler itself, but not one of the translation, such as a
+  // state that is too large.
   if (!translated.ok)
     return outcome.ok
       ? logRefusal(invocation, node, translated)
@@ -63,8 +67,8 @@ export function translateOutcome(
 }
 
 /**
- * Marks the undefined arguments of messages, so that they survive encoding. A stored class may know no such
- * marks.
+ * Marks the undefined arguments of messages, so that they survive encoding. A stored class may know
+ * no such marks.
  */
 function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished | Stored {
   if (!outcome.actions.some(({ type }) => type === 'send')) return outcome

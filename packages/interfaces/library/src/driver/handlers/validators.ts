@@ -1,14 +1,17 @@
-// Runs the validators of owned keys: the owner's `onValidate`, which accepts or refuses each entry (packages/dht/replication/src/owned). They are
-// scheduled so that slow validators delay only each other.
+// Runs the validators of owned keys: the owner's `onValidate`, which accepts or refuses each entry
+// (packages/dht/replication/src/owned). They are scheduled so that slow validators delay only each
+// other.
 //
-// Slow runs cannot be recognised in advance: anyone can create owners and validators, and many people may share an address. So each run is first
-// tried within small limits, which usual validators never reach. A "question" is the cores' request to validate one entry:
+// Slow runs cannot be recognised in advance: anyone can create owners and validators, and many
+// people may share an address. So each run is first tried within small limits, which usual
+// validators never reach. A "question" is the cores' request to validate one entry:
 //
 //   question ──► quick queue ──► trial ──► verdict
 //                                  └──► over its limits ──► slow queue ──► run with the full limits ──► verdict
 //
-// Slow runs take place one at a time, and get a quarter of the time while there are quick ones. Each queue is round-robin on three levels: over
-// senders, over a sender's owners, and over an owner's keys. A full queue drops a question of the sender that has the most.
+// Slow runs take place one at a time, and get a quarter of the time while there are quick ones.
+// Each queue is round-robin on three levels: over senders, over a sender's owners, and over an
+// owner's keys. A full queue drops a question of the sender that has the most.
 import { setImmediate } from 'node:timers/promises'
 import type { Effect, Input, Verdict } from '@halley/cores'
 import {
@@ -41,15 +44,18 @@ const TRIAL_LIMITS = { steps: 50_000, loadSteps: 200_000 }
 /** The sandbox's limits do not cover decoding the input, so a longer body gets no trial. */
 const TRIAL_BODY_LENGTH = 8_192
 
-/** Trials that are in the sandbox at once. Several hide the round trip to a worker, but the next sender has to wait for all of them. */
+/**
+ * Trials that are in the sandbox at once. Several hide the round trip to a worker, but the next
+ * sender has to wait for all of them.
+ */
 const TRIALS = 4
 
 /** After a slow run, trials have priority for this many times as long. */
 const QUICK_WEIGHT = 3
 
 /**
- * The capacity of each queue. A question holds a record or two, and often one of the node's 256 requests in flight. Slow ones must leave most of
- * those free.
+ * The capacity of each queue. A question holds a record or two, and often one of the node's 256
+ * requests in flight. Slow ones must leave most of those free.
  */
 const WAITING = { quick: 256, slow: 64 }
 
@@ -102,7 +108,8 @@ export class Validators {
       const verdict = await verdictOf(this.#sandbox, job.question, true)
       if (verdict === undefined) this.#enqueue(this.#slow, job)
       else job.answer(verdict)
-      // A record's entries are asked one after the other. Without this wait, a slow run would slip in between each two.
+      // A record's entries are asked one after the other. Without this wait, a slow run would slip
+      // in between each two.
       if (this.#slow.size > 0) await setImmediate()
     } finally {
       this.#trials--
@@ -124,7 +131,8 @@ export class Validators {
 }
 
 /**
- * Runs the validator. Every node has to reach the same verdict, so the validator learns nothing about this node, and the operator's limits do not apply.
+ * Runs the validator. Every node has to reach the same verdict, so the validator learns nothing
+ * about this node, and the operator's limits do not apply.
  * @returns undefined if a trial has reached a limit
  */
 async function verdictOf(
@@ -171,7 +179,10 @@ function shownEntry({ author, name, seq, kind, body }: SignedEntry): Value {
     : { author, name, seq, encrypted: body }
 }
 
-/** A queue that is round-robin at each level of its items' paths, so many names on one level gain no turns on the level above. */
+/**
+ * A queue that is round-robin at each level of its items' paths, so many names on one level gain no
+ * turns on the level above.
+ */
 class NestedQueue<T> {
   size = 0
   /** In the order of their turns. */

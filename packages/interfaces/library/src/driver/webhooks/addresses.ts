@@ -1,5 +1,6 @@
-// Decides which addresses a webhook may connect to. The name of a destination is resolved once for each connection, and the connection goes
-// to the addresses that were checked, so a second answer of the DNS cannot lead elsewhere.
+// Decides which addresses a webhook may connect to. The name of a destination is resolved once for
+// each connection, and the connection goes to the addresses that were checked, so a second answer
+// of the DNS cannot lead elsewhere.
 import type { LookupAddress } from 'node:dns'
 import { BlockList, type LookupFunction } from 'node:net'
 
@@ -12,7 +13,10 @@ const RESERVED_V4 = [
   ...['198.51.100.0/24', '203.0.113.0/24', '224.0.0.0/3']
 ]
 
-/** Within global unicast: protocol assignments with Teredo, 6to4, and documentation. The first two can carry any IPv4 address. */
+/**
+ * Within global unicast: protocol assignments with Teredo, 6to4, and documentation. The first two
+ * can carry any IPv4 address.
+ */
 const RESERVED_V6 = ['2001::/23', '2001:db8::/32', '2002::/16', '3fff::/20']
 
 const RESERVED = networks([...RESERVED_V4, ...RESERVED_V6])

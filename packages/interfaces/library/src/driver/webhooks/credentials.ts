@@ -1,7 +1,9 @@
-// Finds the credentials in the URL and the headers of a destination, so that masking.ts can hide them. Whatever else is there, such as a
-// media type, the version of an API or the id of an account, has to reach the handler unchanged.
+// Finds the credentials in the URL and the headers of a destination, so that masking.ts can hide
+// them. Whatever else is there, such as a media type, the version of an API or the id of an
+// account, has to reach the handler unchanged.
 //
-// The name of a header, parameter or cookie decides, if it is a known one. Otherwise a value is a credential if it looks random.
+// The name of a header, parameter or cookie decides, if it is a known one. Otherwise a value is a
+// credential if it looks random.
 import { unescape as percentDecoded } from 'node:querystring'
 
 export interface Header {
@@ -30,14 +32,18 @@ export function credentialsIn(url: URL, headers: readonly Header[]): string[] {
     ...inPairs(url.search.slice(1).split('&')),
     ...headers.flatMap(inHeader)
   ]
-  // Parts of a credential count too: both sides of `id:key`, and the signature of a JWT. A JWT's other parts also occur in other tokens.
+  // Parts of a credential count too: both sides of `id:key`, and the signature of a JWT. A JWT's
+  // other parts also occur in other tokens.
   const parts = found.flatMap((one) =>
     [...one.split(':'), one.split('.').at(-1) ?? ''].filter(looksSecret)
   )
   return [...new Set([...found, ...parts])]
 }
 
-/** A value may begin with a scheme, as in `Bearer TOKEN`, and may consist of pairs, as in `sid=TOKEN; theme=dark`. */
+/**
+ * A value may begin with a scheme, as in `Bearer TOKEN`, and may consist of pairs, as in
+ * `sid=TOKEN; theme=dark`.
+ */
 function inHeader({ name, value, isHidden }: Header): string[] {
   // Undefined if neither the name nor the origin of the value tells.
   const isSecret = isSecretName(name) ?? (isHidden || undefined)
@@ -52,7 +58,10 @@ function inHeader({ name, value, isHidden }: Header): string[] {
   return /^bearer$/i.test(scheme) ? [rest] : rest.split(/[\s;,]+/).filter(looksSecret)
 }
 
-/** The credentials in the `user:password` of Basic authentication. Some services take their key as the user, with an empty password or a dummy. */
+/**
+ * The credentials in the `user:password` of Basic authentication. Some services take their key as
+ * the user, with an empty password or a dummy.
+ */
 function inBasic(pair: string): string[] {
   const [, user = '', password = ''] = /^([^:]*):?(.*)$/s.exec(pair) ?? []
   return password.length < 2 ? [user] : [pair, password, ...[user].filter(looksSecret)]
@@ -75,7 +84,9 @@ function isSecretName(name: string): boolean | undefined {
   return SECRET_NAME.test(words) || (PUBLIC_NAME.test(words) ? false : undefined)
 }
 
-/** Whether the text is long, and much of it is neither a word nor a date. A number alone is an id. */
+/**
+ * Whether the text is long, and much of it is neither a word nor a date. A number alone is an id.
+ */
 function looksSecret(encoded: string): boolean {
   const text = percentDecoded(encoded)
   if (text.length < 12 || !/[a-z]/i.test(text)) return false
@@ -86,7 +97,10 @@ function looksSecret(encoded: string): boolean {
   return noise.length >= 7 || /secret|password/i.test(text)
 }
 
-/** Whether letters could be a word: they have enough vowels, no six consonants in a row, and a `q` only before `u` or `l`. */
+/**
+ * Whether letters could be a word: they have enough vowels, no six consonants in a row, and a `q`
+ * only before `u` or `l`.
+ */
 function isWord(run: string): boolean {
   const vowels = run.match(/[aeiouy]/gi)?.length ?? 0
   const isPronounceable =

@@ -1,5 +1,5 @@
-// The operator's destinations of webhooks (docs/build/outbox.md), and their checks. No error repeats a URL, a header or a secret, because any of
-// them may hold a credential.
+// The operator's destinations of webhooks (docs/build/outbox.md), and their checks. No error
+// repeats a URL, a header or a secret, because any of them may hold a credential.
 
 import { FileTooLarge, readWholeSync } from '@halley/clock/files'
 import type { NodeOptions } from '@halley/cores'
@@ -35,21 +35,36 @@ export type Credential =
 export interface DestinationOptions {
   /** Requests go to this URL, or below it. */
   readonly url: Credential
-  /** The URL that workflows write in its place, if `url` is a secret, a proxy or a mock. Default: `url`, without its query. */
+  /**
+   * The URL that workflows write in its place, if `url` is a secret, a proxy or a mock. Default:
+   * `url`, without its query.
+   */
   readonly alias?: string
   /** The classes and workflows that may use it. `*` stands for all ordered objects. */
   readonly classes: readonly string[]
-  /** Signs the requests as Standard Webhooks does: `whsec_` and 24 to 64 bytes in base64. More than one is for replacing a secret. */
+  /**
+   * Signs the requests as Standard Webhooks does: `whsec_` and 24 to 64 bytes in base64. More than
+   * one is for replacing a secret.
+   */
   readonly secret?: Credential | readonly Credential[]
   /** Added to each request, such as `Authorization`. */
   readonly headers?: Readonly<Record<string, Credential>>
   /** Whether the name in `url` may resolve to a private address. Default: only `localhost` may. */
   readonly private?: boolean
-  /** How long an attempt may take: milliseconds, or text such as `90s`. At most ten minutes. Default: 15 s (`webhookTimeoutMs`), and ten minutes for `fetch`. */
+  /**
+   * How long an attempt may take: milliseconds, or text such as `90s`. At most ten minutes.
+   * Default: 15 s (`webhookTimeoutMs`), and ten minutes for `fetch`.
+   */
   readonly timeout?: number | string
-  /** Puts the Idempotency-Key in quotes, as the IETF's draft prescribes. Default: false, as most services expect. */
+  /**
+   * Puts the Idempotency-Key in quotes, as the IETF's draft prescribes. Default: false, as most
+   * services expect.
+   */
   readonly quoteKey?: boolean
-  /** Credentials to mask in responses, besides those that the node finds in `url`, `secret` and `headers`. */
+  /**
+   * Credentials to mask in responses, besides those that the node finds in `url`, `secret` and
+   * `headers`.
+   */
   readonly mask?: readonly Credential[]
   /** Parts of `url` and `headers` that look like credentials, but are none. */
   readonly reveal?: readonly Credential[]
@@ -122,8 +137,8 @@ export function settingsOf(
 }
 
 /**
- * Warnings for a sender: one for each destination that it may not use, but whose URL lies below one that it
- * may use. Webhooks to those paths fail.
+ * Warnings for a sender: one for each destination that it may not use, but whose URL lies below one
+ * that it may use. Webhooks to those paths fail.
  */
 export function closedPaths(all: Destinations, sender: string): string[] {
   const { destinations: users } = settingsOf(all)

@@ -1,9 +1,11 @@
-// Masks the credentials of a destination if its response to a webhook or a `fetch` repeats them. Each is replaced with `***`, and every other
-// byte stays as it is.
+// Masks the credentials of a destination if its response to a webhook or a `fetch` repeats them.
+// Each is replaced with `***`, and every other byte stays as it is.
 //
-// A service may escape what it repeats, for a URL, JSON or HTML, and may do so more than once. So the body is unescaped step by step, and
-// searched after each step. Each step remembers where its characters came from. A service may also encode an escaped credential,
-// so the usual escaped spellings are searched in hex and base64 as well. All texts here have one character for each byte.
+// A service may escape what it repeats, for a URL, JSON or HTML, and may do so more than once. So
+// the body is unescaped step by step, and searched after each step. Each step remembers where its
+// characters came from. A service may also encode an escaped credential, so the usual escaped
+// spellings are searched in hex and base64 as well. All texts here have one character for each
+// byte.
 
 /** A shorter credential would match ordinary words. */
 export const SHORTEST_CREDENTIAL = 6
@@ -21,7 +23,10 @@ const ESCAPE =
 const OPEN_ESCAPE =
   /(?:%[0-9a-f]?|\\x[0-9a-f]?|\\ud[89ab][0-9a-f]{2}(?:\\(?:u[0-9a-f]{0,3})?)?|\\(?:u[0-9a-f]{0,3})?|&#?[a-z0-9]{0,6})$/i
 
-/** A streamed response fails if more than this many bytes have to be held back as the possible start of a credential. */
+/**
+ * A streamed response fails if more than this many bytes have to be held back as the possible start
+ * of a credential.
+ */
 const HELD_BYTES = 64 * 1024
 
 const STARS = Buffer.from('***')
@@ -41,7 +46,10 @@ interface Decoded {
   readonly text: string
   /** For each character, and for the end: its position in the body. */
   readonly origins: Int32Array
-  /** The result of the next step of unescaping, once it is known. For a text without escapes, it is this same object. */
+  /**
+   * The result of the next step of unescaping, once it is known. For a text without escapes, it is
+   * this same object.
+   */
   next?: Decoded
 }
 
@@ -71,7 +79,10 @@ export class Mask {
       : hidden(body, this.#marks(decodings(undecoded(body.toString('latin1')))))
   }
 
-  /** For the start of a stream: masks the part that no further bytes can change, and returns the rest separately. */
+  /**
+   * For the start of a stream: masks the part that no further bytes can change, and returns the
+   * rest separately.
+   */
   applyToStart(start: Buffer): { readonly masked: Buffer; readonly rest: Buffer } {
     const original = undecoded(start.toString('latin1'))
     const steps = decodings(original)
@@ -100,7 +111,10 @@ export class Mask {
     return isMasked
   }
 
-  /** The earliest position from which the rest of the text may be the start of a credential, ignoring line breaks. If there is none, the text's length. */
+  /**
+   * The earliest position from which the rest of the text may be the start of a credential,
+   * ignoring line breaks. If there is none, the text's length.
+   */
   #openAt(text: string): number {
     const { joined: searched, positions } = unwrapped(text)
     let earliest = searched.length
@@ -138,7 +152,10 @@ export class Mask {
   }
 }
 
-/** Masks a body that arrives in chunks. It holds back only what may be the start of a credential, so a stream is not delayed. */
+/**
+ * Masks a body that arrives in chunks. It holds back only what may be the start of a credential, so
+ * a stream is not delayed.
+ */
 export class StreamMask {
   readonly #mask: Mask
   #held: Buffer = Buffer.alloc(0)
@@ -174,7 +191,10 @@ function hidden(body: Buffer, isMasked: Uint8Array): Buffer {
   return Buffer.concat(parts)
 }
 
-/** The text without its line breaks and the indentation after them, with pluses for spaces, and where each character that is left came from. */
+/**
+ * The text without its line breaks and the indentation after them, with pluses for spaces, and
+ * where each character that is left came from.
+ */
 function unwrapped(text: string): { joined: string; positions: Int32Array } {
   const [kept, positions] = [Buffer.allocUnsafe(text.length), new Int32Array(text.length)]
   let [length, isInBreak] = [0, false]
@@ -212,7 +232,10 @@ function spellingsOf(credential: string): string[] {
   ]
 }
 
-/** The credential as it is, in hex, and in base64: alone, and at each of the three offsets that it can have in a longer text. */
+/**
+ * The credential as it is, in hex, and in base64: alone, and at each of the three offsets that it
+ * can have in a longer text.
+ */
 function formsOf(credential: string): string[] {
   const bytes = Buffer.from(credential, 'latin1')
   const embedded = [0, 1, 2].map((offset) =>
@@ -237,7 +260,10 @@ function undecoded(text: string): Decoded {
   return { text, origins }
 }
 
-/** The text, and what each step of unescaping makes of it. @param isStart more may follow, so an unfinished escape is left out */
+/**
+ * The text, and what each step of unescaping makes of it.
+ * @param isStart more may follow, so an unfinished escape is left out
+ */
 function decodings(original: Decoded, isStart = false): Decoded[] {
   const trimmed = (step: Decoded): Decoded => {
     const open = isStart ? OPEN_ESCAPE.exec(step.text.slice(-12))?.[0] : undefined
@@ -256,8 +282,8 @@ function decodings(original: Decoded, isStart = false): Decoded[] {
 }
 
 /**
- * One step of unescaping. It runs on the main thread for each byte of a response, so it allocates nothing for a character. The buffers suffice,
- * because each escape is longer than its meaning.
+ * One step of unescaping. It runs on the main thread for each byte of a response, so it allocates
+ * nothing for a character. The buffers suffice, because each escape is longer than its meaning.
  */
 function unescaped(before: Decoded): Decoded {
   const { text } = before

@@ -1,6 +1,8 @@
-// Makes the HTTP request of one attempt at a webhook. Whether and when there is another is decided in packages/ordered/order/src/outbox.
+// Makes the HTTP request of one attempt at a webhook. Whether and when there is another is decided
+// in packages/ordered/order/src/outbox.
 //
-// Objects and operators read the result. So it never names the destination's address, and a credential that the response repeats is masked.
+// Objects and operators read the result. So it never names the destination's address, and a
+// credential that the response repeats is masked.
 import { isUtf8 } from 'node:buffer'
 import { lookup } from 'node:dns/promises'
 import type { ClientRequest, IncomingMessage } from 'node:http'
@@ -24,10 +26,16 @@ import type { Destination, Destinations } from './destinations.ts'
 import { exchange } from './requests.ts'
 import { headersOf, problemOf, send, type Target, targetOf } from './sending.ts'
 
-/** The limit on a response's headers, as in Chromium. Node.js stops at 16 KiB, which cookies and traces can exceed. */
+/**
+ * The limit on a response's headers, as in Chromium. Node.js stops at 16 KiB, which cookies and
+ * traces can exceed.
+ */
 const HEADER_BYTES = 256 * 1_024
 
-/** The final status line is expected within this much of a response. Only interim responses come before it. */
+/**
+ * The final status line is expected within this much of a response. Only interim responses come
+ * before it.
+ */
 const START_BYTES = 16_384
 
 export class Poster {
@@ -48,14 +56,20 @@ export class Poster {
     )
   }
 
-  /** The URL to connect to, or why there is none. The cores see neither the URL of a webhook, nor what is behind an alias. */
+  /**
+   * The URL to connect to, or why there is none. The cores see neither the URL of a webhook, nor
+   * what is behind an alias.
+   */
   #urlOf({ path, sender }: Webhook | HttpRequest, target: Target, of?: 'a request'): URL | string {
     const url = urlOf(target.url, path, of)
     if (typeof url === 'string' || route(baseOf(url), this.#urls, this.#users, sender)) return url
     return 'the path leads to another destination, which this sender may not use'
   }
 
-  /** Never rejects. @param now the time that most nodes agree on. Receivers refuse a timestamp that is far off. */
+  /**
+   * Never rejects.
+   * @param now the time that most nodes agree on. Receivers refuse a timestamp that is far off.
+   */
   async post(webhook: Webhook, now = wallMs): Promise<WebhookResult> {
     const { destination, method, body, contentType, timeoutMs } = webhook
     const target = this.#targets.get(destination)
@@ -79,7 +93,8 @@ export class Poster {
       // A body without a length ends with its connection, also if the time-out has closed that.
       return resultOf(response, signal.aborted ? 'cut-off' : received, target, now())
     } catch (error) {
-      // The destination has done its work, even if the parser refuses the headers with which it says so.
+      // The destination has done its work, even if the parser refuses the headers with which it
+      // says so.
       const isParserError = /^HPE_/.test((error as NodeJS.ErrnoException).code ?? '')
       const status = isParserError ? successIn(responseStart()) : undefined
       if (status !== undefined) return { status, missingBody: 'cut-off' }
@@ -117,7 +132,9 @@ export class Poster {
   }
 }
 
-/** Keeps the first bytes of the response, because an error of the parser does not tell the status. */
+/**
+ * Keeps the first bytes of the response, because an error of the parser does not tell the status.
+ */
 function recordStart(request: ClientRequest): () => string {
   let start = ''
   const record = (chunk: Buffer) => {
@@ -137,7 +154,10 @@ function successIn(start: string): number | undefined {
   return status === undefined ? undefined : Number(status)
 }
 
-/** Reads the body, or says why it is missing. The status counts even then, and the connection is closed. */
+/**
+ * Reads the body, or says why it is missing. The status counts even then, and the connection is
+ * closed.
+ */
 async function bodyOf(response: IncomingMessage): Promise<Buffer | MissingBody> {
   const chunks: Buffer[] = []
   let bytes = 0
@@ -148,7 +168,8 @@ async function bodyOf(response: IncomingMessage): Promise<Buffer | MissingBody> 
       chunks.push(chunk)
     }
   } catch {
-    // A part of a body would mislead the handler, and may end in a part of a credential, which no mask finds.
+    // A part of a body would mislead the handler, and may end in a part of a credential, which no
+    // mask finds.
     return 'cut-off'
   }
   return Buffer.concat(chunks)
@@ -172,7 +193,10 @@ function retryAfterOf(header: string, now: number): number | undefined {
   return Number.isNaN(ms) ? undefined : Math.max(0, ms)
 }
 
-/** JSON if it says so and a handler can receive it without loss. Otherwise text, or bytes if it is not UTF-8. */
+/**
+ * JSON if it says so and a handler can receive it without loss. Otherwise text, or bytes if it is
+ * not UTF-8.
+ */
 function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
   if (!isUtf8(bytes)) return encodeValue(new Uint8Array(bytes))
   const text = bytes.toString()

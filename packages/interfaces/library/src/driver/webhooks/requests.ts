@@ -1,14 +1,19 @@
-// Makes the HTTP request of one attempt at a workflow's `fetch`, and reports its response while it arrives. The limits of size and time are
-// enforced in packages/ordered/order/src/outbox/exchange.ts, which ends the request through its signal.
+// Makes the HTTP request of one attempt at a workflow's `fetch`, and reports its response while it
+// arrives. The limits of size and time are enforced in
+// packages/ordered/order/src/outbox/exchange.ts, which ends the request through its signal.
 //
-// Workflows and operators read what is reported. So it never names the destination's address, and credentials are masked in all of it.
+// Workflows and operators read what is reported. So it never names the destination's address, and
+// credentials are masked in all of it.
 import type { IncomingMessage } from 'node:http'
 import type { HttpRequest, ResponseEvent } from '@halley/cores'
 import { HEADERS_BYTES, type HeaderList, type ResponseHead } from '@halley/model'
 import { type Mask, StreamMask } from './masking.ts'
 import { headersOf, problemOf, send, type Target } from './sending.ts'
 
-/** Headers that a workflow may not set: the node's own, and those that could lead a server or a proxy to another URL or method. */
+/**
+ * Headers that a workflow may not set: the node's own, and those that could lead a server or a
+ * proxy to another URL or method.
+ */
 const DROPPED =
   /^(host|connection|keep-alive|content-length|transfer-encoding|te|trailer|upgrade|expect|accept-encoding|forwarded|(proxy|webhook|x-forwarded|x-original|x-rewrite)-.*|x-(http-)?method(-override)?)$/
 
@@ -49,7 +54,10 @@ export async function exchange(
   }
 }
 
-/** The workflow's headers that are sent. `Range` is dropped if there are credentials to mask, because code could read one in pieces that no mask finds. */
+/**
+ * The workflow's headers that are sent. `Range` is dropped if there are credentials to mask,
+ * because code could read one in pieces that no mask finds.
+ */
 function ownHeaders(headers: HeaderList, mask: Mask): Record<string, string> {
   const kept = headers.filter(
     ([name]) => !DROPPED.test(name) && (mask.isEmpty || !/^(request-)?range$/.test(name))

@@ -1,4 +1,5 @@
-// What the HTTP requests of webhooks (poster.ts) and of workflows (requests.ts) have in common: their connections, and the node's headers.
+// What the HTTP requests of webhooks (poster.ts) and of workflows (requests.ts) have in common:
+// their connections, and the node's headers.
 import { createHmac } from 'node:crypto'
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http'
 import https from 'node:https'
@@ -6,7 +7,10 @@ import { OWN_VERSION } from '../../health/versions.ts'
 import { checkedLookup, PrivateAddress, type Resolve } from './addresses.ts'
 import type { Destination } from './destinations.ts'
 
-/** An idle connection is closed before most servers close it, so that few requests meet a connection that is closing. */
+/**
+ * An idle connection is closed before most servers close it, so that few requests meet a connection
+ * that is closing.
+ */
 const IDLE_MS = 2_000
 
 export interface Target extends Destination {
@@ -39,7 +43,11 @@ export function send(
   return { sent, response: promise }
 }
 
-/** All headers of a request. @param own the sender's headers. The operator's headers override them, and they override the default Idempotency-Key */
+/**
+ * All headers of a request.
+ * @param own the sender's headers. The operator's headers override them, and they override the
+ *   default Idempotency-Key
+ */
 export function headersOf(
   { id, body }: { readonly id: string; readonly body?: Uint8Array | undefined },
   { headers, keys, quotesKey }: Destination,

@@ -34,7 +34,10 @@ export class Dialler {
     this.#parts = parts
   }
 
-  /** Undefined if the peer cannot be reached. That is common, because the announcement of a peer outlasts its crash. */
+  /**
+   * Undefined if the peer cannot be reached. That is common, because the announcement of a peer
+   * outlasts its crash.
+   */
   async connect(
     id: string,
     addresses: TopicPeer['multiaddrs'],

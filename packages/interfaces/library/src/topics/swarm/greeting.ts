@@ -1,10 +1,12 @@
-// The two greetings with which a socket begins, and the proof in each that its sender knows the topic's name.
+// The two greetings with which a socket begins, and the proof in each that its sender knows the
+// topic's name.
 //
 //     dialler ── { topic, proof, … } ──► acceptor        without a valid proof, the channel is aborted and nothing is answered
 //     dialler ◄── { topic, proof, … } ── acceptor        a first socket is refused by an abort too
 //
-// The name yields unrelated hashes: those that are announced, and the keys. A proof is an HMAC of the sender's role and of both
-// ids, which the connection has authenticated. So it is of no use to its receiver, or to anybody else, and needs no nonce.
+// The name yields unrelated hashes: those that are announced, and the keys. A proof is an HMAC of
+// the sender's role and of both ids, which the connection has authenticated. So it is of no use to
+// its receiver, or to anybody else, and needs no nonce.
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { type After, FRAME, type Wire } from './wire.ts'
 
@@ -19,7 +21,10 @@ export interface Greeting {
   readonly proof: string
   /** See peers.ts. */
   readonly isOnRing: boolean
-  /** Set if the channel is to carry an existing socket: the count of the greeting with which the dialler has opened that. */
+  /**
+   * Set if the channel is to carry an existing socket: the count of the greeting with which the
+   * dialler has opened that.
+   */
   readonly moves?: number
   /** With `moves`: the socket's channel is silent, so both ends send again what may be lost. */
   readonly resumes?: boolean
@@ -39,7 +44,9 @@ const GREETING_MS = 20_000
 export class Secret {
   /** What the node announces and searches. */
   readonly topic: string
-  /** What it announces in Mainline, and the key of the packets that it sends to the addresses there. */
+  /**
+   * What it announces in Mainline, and the key of the packets that it sends to the addresses there.
+   */
   readonly mainline: { readonly infoHash: Buffer; readonly key: Buffer }
   readonly #key: Buffer
 

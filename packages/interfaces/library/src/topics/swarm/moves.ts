@@ -1,4 +1,5 @@
-// Keeps the sockets of a swarm on the best channel. The end that has dialled a socket does the work.
+// Keeps the sockets of a swarm on the best channel. The end that has dialled a socket does the
+// work.
 //
 // A socket at a relay moves as soon as there is a direct connection. One whose channel is silent
 // resumes on any other, as when the peer has a new address.
@@ -30,7 +31,10 @@ interface Tended {
   attempt?: AbortController | undefined
 }
 
-/** A dial through a relay that has yet to lose the peer would hang, and miss the moment when the peer is back. */
+/**
+ * A dial through a relay that has yet to lose the peer would hang, and miss the moment when the
+ * peer is back.
+ */
 const RESUME_MS = 8_000
 const PAUSE_MS = 1_000
 

@@ -10,12 +10,18 @@ export interface Policy {
 }
 
 const PARALLEL_DIALS = 32
-/** A dead peer takes many seconds to fail. After this time a dial no longer keeps others from starting. */
+/**
+ * A dead peer takes many seconds to fail. After this time a dial no longer keeps others from
+ * starting.
+ */
 const SLOW_DIAL_MS = 1_000
 /** A socket that has lasted this long resets the backoff. */
 const STABLE_MS = 30_000
 
-/** Backoffs of dials and searches. A node without any socket is in a hurry, unless a peer has ended its socket on purpose, or nodes are overloaded. */
+/**
+ * Backoffs of dials and searches. A node without any socket is in a hurry, unless a peer has ended
+ * its socket on purpose, or nodes are overloaded.
+ */
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = { alone: 5_000, usually: 30_000 }
 
@@ -107,7 +113,10 @@ export class Peers {
     return Math.min(...[...retries, ...slow].filter((at) => at > now))
   }
 
-  /** A dial has connected. Returns false, and ends the dial, if others have taken its place meanwhile. */
+  /**
+   * A dial has connected. Returns false, and ends the dial, if others have taken its place
+   * meanwhile.
+   */
   startGreeting(id: string): boolean {
     const [peer, held] = [this.#peer(id), this.#in('open', 'greeting')]
     const isWanted = held.length < this.#target || this.#ring([...held, peer])[0] === peer
@@ -145,14 +154,19 @@ export class Peers {
     peer.retryAt = now + this.pauseMs(peer.failures++, isOnPurpose)
   }
 
-  /** A backoff. Its jitter keeps the peers of a relay that has failed from coming back all at once. */
+  /**
+   * A backoff. Its jitter keeps the peers of a relay that has failed from coming back all at once.
+   */
   pauseMs(retries: number, isPatient = false): number {
     const longestMs =
       LONGEST_PAUSE_MS[isPatient || this.#in('open').length > 0 ? 'usually' : 'alone']
     return Math.round((backoffMs(retries, FIRST_PAUSE_MS, longestMs) * (1 + this.#random())) / 2)
   }
 
-  /** A search of a large topic is costly, and a node that has enough sockets needs it only for rule 2. */
+  /**
+   * A search of a large topic is costly, and a node that has enough sockets needs it only for
+   * rule 2.
+   */
   searchPauseMs(searches: number, isPatient: boolean): number {
     return this.pauseMs(
       this.#in('open').length < this.#target ? searches : Number.POSITIVE_INFINITY,

@@ -1,4 +1,5 @@
-// The ways from one swarm to its peers: the node's own connections, and the paths that Mainline opens.
+// The ways from one swarm to its peers: the node's own connections, and the paths that Mainline
+// opens.
 import type { Meeting, MeetingOptions } from '@halley/mainline/meetings'
 import type { Channel, Channels } from '@halley/network'
 import type { TopicPeer } from '../topics.ts'

@@ -1,14 +1,19 @@
 // A swarm's socket: a Duplex whose bytes travel in frames (wire.ts).
 //
 //   data     bytes of the program
-//   credit   how much the reader has taken. A writer is at most a window ahead, so the other frames never wait for a slow program
+//   credit   how much the reader has taken. A writer is at most a window ahead, so the other frames
+//            never wait for a slow program
 //   end      the program has ended its direction. Only this frame makes a clean end
 //   ended    the answer to `end`, which lets the writer emit `finish`
-//   moved    the sender's further frames follow on the new channel. The dialler sends it first, once both ends have that channel
-//   resumed  the first frame on a channel that replaces a silent one: the count at which the sender's data begins again
-//   bye      the sender has closed the socket, and why. The receiver closes the channel, which proves that all before has arrived
+//   moved    the sender's further frames follow on the new channel. The dialler sends it first,
+//            once both ends have that channel
+//   resumed  the first frame on a channel that replaces a silent one: the count at which the
+//            sender's data begins again
+//   bye      the sender has closed the socket, and why. The receiver closes the channel, which
+//            proves that all before has arrived
 //
-// `end`, `ended` and `bye` also say how much has arrived. A socket closes without an error only if the peer has ended, and has all that was written.
+// `end`, `ended` and `bye` also say how much has arrived. A socket closes without an error only if
+// the peer has ended, and has all that was written.
 import { addAbortListener } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -19,15 +24,22 @@ import { dataFramesOf, FRAME, type Frame, HEADER_BYTES, PAYLOAD_BYTES, type Wire
 
 /** As large as that of a stream of libp2p. */
 const WINDOW_BYTES = 2 ** 21
-/** A fast reader credits rarely, because each frame has its cost. A slow one has to show that it is still reading. */
+/**
+ * A fast reader credits rarely, because each frame has its cost. A slow one has to show that it is
+ * still reading.
+ */
 const CREDIT = { fastBytes: 2 ** 19, slowBytes: 2 ** 16, slowMs: 100 }
-/** What a frame counts besides its payload, so that a window of tiny frames needs no more memory than one of large frames. */
+/**
+ * What a frame counts besides its payload, so that a window of tiny frames needs no more memory
+ * than one of large frames.
+ */
 const FRAME_COST = 128
 const COUNT_BYTES = 6
 
 /**
- * A new socket sends only this much through a relay, and then waits up to PUNCH_MS for a direct connection. Hole punching is coordinated on the same
- * relayed connection, so more data would delay it and spoil its timing.
+ * A new socket sends only this much through a relay, and then waits up to PUNCH_MS for a direct
+ * connection. Hole punching is coordinated on the same relayed connection, so more data would delay
+ * it and spoil its timing.
  */
 const EARLY_BYTES = 2 ** 16
 const PUNCH_MS = 5_000
@@ -35,7 +47,10 @@ const PUNCH_MS = 5_000
 /** What may wait on a new channel while the old one is still being read. */
 export const UNREAD_BYTES = 2 * WINDOW_BYTES
 
-/** A closing socket gives up when the peer has taken nothing for this long, and after DELIVERY_MS in any case. */
+/**
+ * A closing socket gives up when the peer has taken nothing for this long, and after DELIVERY_MS in
+ * any case.
+ */
 const PATIENCE_MS = 20_000
 const DELIVERY_MS = 120_000
 
@@ -50,7 +65,10 @@ const [CLOSED, LEFT, DROPPED] = [0, 1, 2]
 export interface SocketParts extends Clock {
   /** Aborts when the node leaves the topic. No timer may be left then. */
   readonly leaving: AbortSignal
-  /** Called once, when the socket no longer links the two peers. The program may still be reading what has arrived. */
+  /**
+   * Called once, when the socket no longer links the two peers. The program may still be reading
+   * what has arrived.
+   */
   readonly onOver: (isOnPurpose: boolean) => void
 }
 
@@ -65,7 +83,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
   /** The silent channels. To abort one before the peer has resumed too would cut its socket. */
   #former: Wire[] = []
 
-  /** Counts of the outgoing direction: what was sent, what has arrived, and what the peer's program has taken. */
+  /**
+   * Counts of the outgoing direction: what was sent, what has arrived, and what the peer's program
+   * has taken.
+   */
   #sent = 0
   #confirmed = 0
   #credit = 0
@@ -343,11 +364,15 @@ export class Socket extends LikeTcp implements SwarmSocket {
     }
     if (!this.#hasPeerEnded || this.#unread.length > 0) return
     this.#push(null)
-    // As in net.Socket, this emits `end` also to a program that does not read, if there is nothing to read.
+    // As in net.Socket, this emits `end` also to a program that does not read, if there is nothing
+    // to read.
     this.read(0)
   }
 
-  /** As with a net.Socket, a listener that throws causes an uncaught exception, and the bytes keep coming. */
+  /**
+   * As with a net.Socket, a listener that throws causes an uncaught exception, and the bytes keep
+   * coming.
+   */
   #push(chunk: Buffer | null): boolean {
     try {
       return this.push(chunk)

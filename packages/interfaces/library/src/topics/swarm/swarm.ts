@@ -1,4 +1,5 @@
-// One joined topic: announces, searches, dials and accepts as peers.ts decides, and hands the sockets to the program.
+// One joined topic: announces, searches, dials and accepts as peers.ts decides, and hands the
+// sockets to the program.
 import { EventEmitter, setMaxListeners } from 'node:events'
 import { HalleyError } from '@halley/local-client'
 import type { Channel, Channels, Lan } from '@halley/network'
@@ -18,7 +19,10 @@ import type { After, Wire } from './wire.ts'
 export interface SwarmParts {
   readonly self: string
   readonly topics: Pick<NodeTopics, 'announce' | 'withdraw' | 'find'>
-  /** A second source of peers. The swarm dials them all, because only a greeting shows who has joined. */
+  /**
+   * A second source of peers. The swarm dials them all, because only a greeting shows who has
+   * joined.
+   */
   readonly lan?: Pick<Lan, 'peers' | 'onPeer'>
   /** Begins to meet a topic's peers through Mainline, the third source. */
   readonly meet?: Meet
@@ -31,7 +35,9 @@ export interface SwarmParts {
   readonly random: () => number
   /** Reports a failure for which the program has no listener. */
   readonly warn: (error: Error) => void
-  /** Is given each promise that the program may wait for. The test network lets time pass meanwhile. */
+  /**
+   * Is given each promise that the program may wait for. The test network lets time pass meanwhile.
+   */
   readonly awaited?: (work: Promise<unknown>) => void
 }
 
@@ -77,7 +83,10 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   readonly #timers = new Map<'announce' | 'search' | 'dial', () => void>()
   #searches = 0
   #isAnnounced: boolean
-  /** Whether a search has ended that began after the announcement. Of two peers that join at once, one finds the other by that. */
+  /**
+   * Whether a search has ended that began after the announcement. Of two peers that join at once,
+   * one finds the other by that.
+   */
   #hasSearched: boolean
   #networkFailure: Error | undefined
   readonly #ready = Promise.withResolvers<void>()
@@ -144,7 +153,10 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     return this.leave()
   }
 
-  /** @param how a node that stops withdraws its announcements itself, and one that crashes delivers nothing */
+  /**
+   * @param how a node that stops withdraws its announcements itself, and one that crashes delivers
+   *   nothing
+   */
   end(how: 'leave' | 'stop' | 'crash'): Promise<void> {
     if (how === 'crash') for (const socket of this.#unreleased) socket.cut('this node has crashed')
     this.#left ??= this.#end(how === 'leave')
@@ -238,7 +250,10 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     this.#settleReady()
   }
 
-  /** One source is enough. The LAN never ends its search, so it counts when it has brought a socket, or when the others have failed. */
+  /**
+   * One source is enough. The LAN never ends its search, so it counts when it has brought a socket,
+   * or when the others have failed.
+   */
   #settleReady(): void {
     const { lan } = this.#parts
     const { mainline } = this.#routes
@@ -342,7 +357,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (greeting.moves !== undefined) return this.#moves.accept(wire, greeting)
     if (greeting.isFurther) return this.#acceptFurther(wire, greeting)
     const link = this.#links.get(id)
-    // A peer dials only if it has no socket. So a greeting replaces the socket, unless it was sent before that opened.
+    // A peer dials only if it has no socket. So a greeting replaces the socket, unless it was sent
+    // before that opened.
     const isStale =
       link?.greeting.session === greeting.session && greeting.count <= link.greeting.count
     if (isStale || this.#refuses(id) || !this.#peers.admits(id, greeting.isOnRing))

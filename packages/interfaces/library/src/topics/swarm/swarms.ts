@@ -1,4 +1,5 @@
-// The swarms of one node. It checks the options of `join`, and leads each incoming channel to the swarm that its greeting names.
+// The swarms of one node. It checks the options of `join`, and leads each incoming channel to the
+// swarm that its greeting names.
 import { HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
 import type { OptionNames } from '@halley/model/spelling'
 import type { Channel } from '@halley/network'
@@ -19,7 +20,10 @@ const OPTIONS: OptionNames<SwarmOptions> = {
 /** The nearest spelling would suggest the opposite role. */
 const OF_HYPERSWARM = { server: 'accept', client: 'dial', firewall: 'refuse' }
 
-/** The most channels that wait for a greeting. Beyond it the oldest goes: an honest greeting arrives with its channel, so it is never crowded out. */
+/**
+ * The most channels that wait for a greeting. Beyond it the oldest goes: an honest greeting arrives
+ * with its channel, so it is never crowded out.
+ */
 const UNGREETED = 1_024
 
 export class Swarms {

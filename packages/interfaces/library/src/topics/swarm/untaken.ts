@@ -1,4 +1,5 @@
-// The data frames that a socket's peer has yet to take. They are sent again if the socket resumes on another channel.
+// The data frames that a socket's peer has yet to take. They are sent again if the socket resumes
+// on another channel.
 import { HEADER_BYTES, PAYLOAD_BYTES } from './wire.ts'
 
 const FULL_BYTES = HEADER_BYTES + PAYLOAD_BYTES
@@ -8,7 +9,10 @@ export class Untaken {
   start = 0
   readonly #frames: { readonly frame: Buffer; readonly end: number }[] = []
 
-  /** Full frames that were taken. New buffers for a long transfer would make V8 collect its whole heap again and again. */
+  /**
+   * Full frames that were taken. New buffers for a long transfer would make V8 collect its whole
+   * heap again and again.
+   */
   #spare: WeakRef<Buffer[]> | undefined
 
   /** Room for a frame. */

@@ -1,4 +1,5 @@
-// Frames on a channel: one byte for the type, three for the length, and the payload. socket.ts and greeting.ts say what they mean.
+// Frames on a channel: one byte for the type, three for the length, and the payload. socket.ts and
+// greeting.ts say what they mean.
 import type { Channel } from '@halley/network'
 
 export const FRAME = {

@@ -1,4 +1,5 @@
-// The folder of a series of crawls. Its journal is the only state. All other files are derived from it, again at each start:
+// The folder of a series of crawls. Its journal is the only state. All other files are derived from
+// it, again at each start:
 //
 //   journal.jsonl          the begin, the visits and the end of each crawl
 //   crawls.csv             a row for each crawl
@@ -6,7 +7,8 @@
 //   sessions.csv           a row for each session, as a churn trace
 //   plots/, report.html    see report.ts
 //
-// Rows go to their files and are forgotten, so the memory depends on the size of the network, and not on how long it is watched.
+// Rows go to their files and are forgotten, so the memory depends on the size of the network, and
+// not on how long it is watched.
 import {
   appendFileSync,
   copyFileSync,
@@ -188,7 +190,10 @@ export class History {
   }
 }
 
-/** A trace keeps a node without an end online. That suits an open session, but would prolong a lost one for ever. */
+/**
+ * A trace keeps a node without an end online. That suits an open session, but would prolong a lost
+ * one for ever.
+ */
 function rowOf({ node, start, end, state, isStartKnown }: Session): (string | number)[] {
   return [
     node,

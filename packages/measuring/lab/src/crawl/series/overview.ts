@@ -1,4 +1,5 @@
-// What the report of a series (report.ts) shows, in a bounded amount of memory: counts, the lengths of sessions, and a sample of the crawls.
+// What the report of a series (report.ts) shows, in a bounded amount of memory: counts, the lengths
+// of sessions, and a sample of the crawls.
 import type { Began, Ended, Session } from './sessions.ts'
 import { Survival } from './survival.ts'
 
@@ -17,7 +18,10 @@ export interface Sample extends Pick<CrawlRow, 'time' | 'up' | 'unreachable' | '
   readonly gaps: number
 }
 
-/** Sessions that were running when the observation began are far longer than the typical one, so they are counted apart. */
+/**
+ * Sessions that were running when the observation began are far longer than the typical one, so
+ * they are counted apart.
+ */
 export type Lengths = Readonly<Record<'begun' | 'running', Survival>>
 
 const MAX_SAMPLES = 1_000
@@ -30,7 +34,10 @@ export class Overview {
   firstTime: string | undefined
   /** The protocol in which nodes were found. */
   protocol: string | undefined
-  /** The start addresses of the first crawl that has found nodes, and any other that a later one has had. */
+  /**
+   * The start addresses of the first crawl that has found nodes, and any other that a later one has
+   * had.
+   */
   bootstrap: string | undefined
   otherAddress: string | undefined
   latest: CrawlRow | undefined

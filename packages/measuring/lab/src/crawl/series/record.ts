@@ -1,5 +1,5 @@
-// Runs one crawl of a series, and writes its lines to the journal: the beginning, each visit, and the end with the verdict of the census.
-// run.ts decides when.
+// Runs one crawl of a series, and writes its lines to the journal: the beginning, each visit, and
+// the end with the verdict of the census. run.ts decides when.
 import { steadyMs } from '@halley/clock'
 import {
   agentsIn,
@@ -65,7 +65,8 @@ async function recordVisits(
   const times = new Map<Visit, string>()
   const record = (visit: Visit): void => {
     const { at, neighbors, ...seen } = visit
-    // `at` is on the monotonic clock, which stops while the machine sleeps. So the time of day is counted back from now.
+    // `at` is on the monotonic clock, which stops while the machine sleeps. So the time of day is
+    // counted back from now.
     const tookMs = Math.max(0, steadyMs() - began - at)
     const time = iso(Math.round(now() - tookMs))
     times.set(visit, time)
@@ -78,7 +79,8 @@ async function recordVisits(
     })
   }
 
-  // Each visit derives a signal from the crawl's. These would pile up at `stopEarly`, which lives for weeks.
+  // Each visit derives a signal from the crawl's. These would pile up at `stopEarly`, which lives
+  // for weeks.
   const stop = new AbortController()
   const abort = () => stop.abort()
   stopEarly.addEventListener('abort', abort)
@@ -95,7 +97,8 @@ async function recordVisits(
 }
 
 /**
- * An interrupted or failed crawl says nothing about the nodes that did not answer. Only the others have figures, and can end sessions.
+ * An interrupted or failed crawl says nothing about the nodes that did not answer. Only the others
+ * have figures, and can end sessions.
  * @param online the nodes whose sessions are open
  */
 function verdictOn(
@@ -132,7 +135,10 @@ function staleShareIn(census: Census): number | undefined {
   return checked === 0 ? undefined : Number((unreachable / checked).toPrecision(4))
 }
 
-/** The nodes that were online and are now unreachable, each with the time at which this crawl first dialled it. */
+/**
+ * The nodes that were online and are now unreachable, each with the time at which this crawl first
+ * dialled it.
+ */
 function departuresIn(
   census: Census,
   online: readonly string[],

@@ -30,7 +30,10 @@ interface Median extends Quantile {
   readonly longestMs: number
 }
 
-/** What each median is an estimate of. No crawler can tell how many sessions fall between its visits, so neither is that of all sessions. */
+/**
+ * What each median is an estimate of. No crawler can tell how many sessions fall between its
+ * visits, so neither is that of all sessions.
+ */
 const SUBJECTS = {
   begun:
     'the sessions that a crawl has seen. Short sessions and absences fall between two crawls, so the median of all sessions may be far lower',

@@ -1,4 +1,5 @@
-// Crawls a network at intervals, and adds each crawl to the history in a folder (history.ts). The same call continues after a restart.
+// Crawls a network at intervals, and adds each crawl to the history in a folder (history.ts). The
+// same call continues after a restart.
 import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import { LabError } from '../../errors.ts'
@@ -33,15 +34,18 @@ const REAL_CLOCK: Clock = {
   pause: (ms, signal) => setTimeout(ms, undefined, { signal }).catch(() => {})
 }
 
-/** @param known the addresses at which nodes have answered in earlier crawls, in case the start addresses no longer exist */
+/**
+ * @param known the addresses at which nodes have answered in earlier crawls, in case the start
+ *   addresses no longer exist
+ */
 type OpenWalker = (protocol: string | undefined, known: readonly string[]) => Promise<Walker>
 
 /** What the schedule asks for next. */
 type Turn = { readonly kind: 'crawl'; readonly waitMs: number } | { readonly kind: 'finished' }
 
 /**
- * Crawls until the study is finished or stopped. It also ends if no node has answered in any crawl of the folder, because the start
- * address is then probably wrong.
+ * Crawls until the study is finished or stopped. It also ends if no node has answered in any crawl
+ * of the folder, because the start address is then probably wrong.
  * @throws LabError RESULTS_TAKEN, FILE_UNWRITABLE
  */
 export async function crawlSeries(
@@ -81,7 +85,10 @@ export async function crawlSeries(
   }
 }
 
-/** Writes the files of a series again from its journal, as after a kill. @throws LabError RESULTS_TAKEN, FILE_UNWRITABLE */
+/**
+ * Writes the files of a series again from its journal, as after a kill.
+ * @throws LabError RESULTS_TAKEN, FILE_UNWRITABLE
+ */
 export async function reportSeries(folder: string): Promise<SeriesSummary> {
   const history = await History.open(folder)
   try {
@@ -95,7 +102,10 @@ function hasFoundNodes({ sessions }: History): boolean {
   return sessions.known.length > 0
 }
 
-/** Refuses to add another DHT to the folder. A new start address may belong to the same network, so it only causes a warning. */
+/**
+ * Refuses to add another DHT to the folder. A new start address may belong to the same network, so
+ * it only causes a warning.
+ */
 function checkSameNetwork(
   history: History,
   { folder, dht, protocol, bootstrap, warn }: SeriesOptions
@@ -113,7 +123,10 @@ function checkSameNetwork(
   if (otherAddress !== undefined) warn(mixWarning(overview, otherAddress))
 }
 
-/** A restart keeps the schedule if the last crawl has succeeded. Otherwise that crawl is repeated at once. */
+/**
+ * A restart keeps the schedule if the last crawl has succeeded. Otherwise that crawl is repeated at
+ * once.
+ */
 function firstDueAt({ overview, sessions }: History, everyMs: number, now: number): number {
   const status = overview.latest?.status
   const hasSucceeded = status === 'complete' || status === 'limited'

@@ -1,13 +1,17 @@
-// Derives sessions from the journal of a series of crawls. It keeps only the open ones, and reads no clock, so a restart that replays the
-// journal arrives at the same state.
+// Derives sessions from the journal of a series of crawls. It keeps only the open ones, and reads
+// no clock, so a restart that replays the journal arrives at the same state.
 //
-//   1. A session ends when a finished crawl finds its node unreachable: halfway between the last answer and that visit.
-//   2. It begins half an interval before the first answer, if an earlier crawl would have found the node. Otherwise its start is unknown,
-//      and is put at the first answer. In the first crawl it is put at that crawl's start, so that a trace begins with the whole network.
-//   3. It is lost if its node was not checked for 2.5 intervals: it may have ended or not. So one missed crawl is bridged, but two are not.
+//   1. A session ends when a finished crawl finds its node unreachable: halfway between the last
+//      answer and that visit.
+//   2. It begins half an interval before the first answer, if an earlier crawl would have found the
+//      node. Otherwise its start is unknown, and is put at the first answer. In the first crawl it
+//      is put at that crawl's start, so that a trace begins with the whole network.
+//   3. It is lost if its node was not checked for 2.5 intervals: it may have ended or not. So one
+//      missed crawl is bridged, but two are not.
 //
-// An answer counts if the census counts it (`sightingsIn`). That depends on later visits, so answers wait until their crawl is over.
-// An interval is the time between the starts of two crawls, which grows if a crawl takes longer than planned.
+// An answer counts if the census counts it (`sightingsIn`). That depends on later visits, so
+// answers wait until their crawl is over. An interval is the time between the starts of two crawls,
+// which grows if a crawl takes longer than planned.
 import { type Agents, NOT_DIALLED, sightingsIn } from '../census.ts'
 import type { Visit } from '../crawl.ts'
 
@@ -21,7 +25,10 @@ export interface Began {
   readonly everyMs: number
 }
 
-/** Its time is when it began. The entries of the table are only counted, because they would be gigabytes a day. */
+/**
+ * Its time is when it began. The entries of the table are only counted, because they would be
+ * gigabytes a day.
+ */
 interface Visited extends Omit<Visit, 'at' | 'neighbors'> {
   readonly kind: 'visit'
   readonly entries?: number | undefined
@@ -29,7 +36,10 @@ interface Visited extends Omit<Visit, 'at' | 'neighbors'> {
 
 export interface Ended {
   readonly kind: 'end'
-  /** `limited`: by `--limit`. `partial`: the crawler was offline for a part of it. `failed`: no node answered. */
+  /**
+   * `limited`: by `--limit`. `partial`: the crawler was offline for a part of it. `failed`: no node
+   * answered.
+   */
   readonly status: 'complete' | 'limited' | 'partial' | 'failed' | 'interrupted'
   readonly protocol?: string | undefined
   readonly up: number
@@ -56,7 +66,9 @@ export interface Session {
   /** Unless it has `ended`, this is the node's last answer. */
   readonly end: number
   readonly state: 'ended' | 'open' | 'lost'
-  /** The most by which its length can be wrong, because the node came and left between two visits. */
+  /**
+   * The most by which its length can be wrong, because the node came and left between two visits.
+   */
   readonly errorMs: number
 }
 
@@ -76,7 +88,10 @@ export class Sessions {
   joined = 0
   readonly #close: (session: Session) => void
   readonly #open = new Map<string, Session>()
-  /** Where each node has answered. Those of lost sessions are kept until a crawl succeeds, because they lead back into the network. */
+  /**
+   * Where each node has answered. Those of lost sessions are kept until a crawl succeeds, because
+   * they lead back into the network.
+   */
   readonly #addresses = new Map<string, string>()
   /** Of the latest crawl. */
   readonly #dialled = new Set<string>()
@@ -110,7 +125,10 @@ export class Sessions {
     return this.#answered.size
   }
 
-  /** The open sessions, if the observation ends now: one that its latest check has not confirmed is then lost. */
+  /**
+   * The open sessions, if the observation ends now: one that its latest check has not confirmed is
+   * then lost.
+   */
   get remaining(): Session[] {
     const unconfirmed = this.#unconfirmed()
     return Array.from(this.#open.values(), (one) =>
@@ -118,7 +136,9 @@ export class Sessions {
     )
   }
 
-  /** The nodes that the next crawl has to check, whether or not a routing table still names them. */
+  /**
+   * The nodes that the next crawl has to check, whether or not a routing table still names them.
+   */
   get known(): { readonly id: string; readonly address: string }[] {
     return Array.from(this.#addresses, ([id, address]) => ({ id, address }))
   }
@@ -139,7 +159,10 @@ export class Sessions {
     else this.#visit(line)
   }
 
-  /** Opens and prolongs the sessions of the nodes that have answered. The caller has to do this for a crawl that was killed before its end. */
+  /**
+   * Opens and prolongs the sessions of the nodes that have answered. The caller has to do this for
+   * a crawl that was killed before its end.
+   */
   settle(): void {
     for (const { id, address, time } of sightingsIn(this.#unsettled))
       this.#sight(id, address, Date.parse(time))
@@ -154,8 +177,9 @@ export class Sessions {
   }
 
   /**
-   * A crawl dials the known nodes in their order, and then the newcomers. So it has dialled all before the last one that it has recorded,
-   * even if a kill took their outcomes. A crawl in which nobody has answered says nothing.
+   * A crawl dials the known nodes in their order, and then the newcomers. So it has dialled all
+   * before the last one that it has recorded, even if a kill took their outcomes. A crawl in which
+   * nobody has answered says nothing.
    */
   #unconfirmed(): Set<string> {
     const nodes = this.#answered.size === 0 ? [] : [...this.#addresses.keys()]

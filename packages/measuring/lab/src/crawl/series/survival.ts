@@ -1,7 +1,11 @@
-// The distribution of session lengths by Kaplan and Meier's estimator, in which a session whose end was not seen counts as lasting at least
-// as long as it was seen. `halley lab crawl` and `halley lab watch` both use it.
+// The distribution of session lengths by Kaplan and Meier's estimator, in which a session whose end
+// was not seen counts as lasting at least as long as it was seen. `halley lab crawl` and
+// `halley lab watch` both use it.
 
-/** From this length on, only `share` of the sessions are still running. `low` and `high` bound its 95 % confidence interval. */
+/**
+ * From this length on, only `share` of the sessions are still running. `low` and `high` bound its
+ * 95 % confidence interval.
+ */
 export interface Step {
   readonly ms: number
   readonly share: number
@@ -9,7 +13,10 @@ export interface Step {
   readonly high: number
 }
 
-/** A length and its 95 % confidence interval. `ms` and `high` are null if too few sessions have ended, and `low` if there are none. */
+/**
+ * A length and its 95 % confidence interval. `ms` and `high` are null if too few sessions have
+ * ended, and `low` if there are none.
+ */
 export interface Quantile {
   readonly ms: number | null
   readonly low: number | null
@@ -56,8 +63,9 @@ export class Survival {
   }
 
   /**
-   * The length within which this share of the sessions end. Its interval includes the error of the lengths. Otherwise many sessions would
-   * shrink it to a multiple of the time between two visits, whatever the true length is.
+   * The length within which this share of the sessions end. Its interval includes the error of the
+   * lengths. Otherwise many sessions would shrink it to a multiple of the time between two visits,
+   * whatever the true length is.
    */
   quantile(endedShare: number): Quantile {
     if (this.#byLength.size === 0) return { ms: null, low: null, high: null }
@@ -66,7 +74,8 @@ export class Survival {
     const target = 1 - endedShare + 1e-9
     const reachedBy = (curve: (level: Level) => number) =>
       levels.find((level) => curve(level) <= target)?.ms
-    // Greenwood's bound moves only when a session ends, however few are still observed. The second bound falls to 0 with the last of them.
+    // Greenwood's bound moves only when a session ends, however few are still observed. The second
+    // bound falls to 0 with the last of them.
     const low = reachedBy((level) =>
       Math.min(level.low, level.share * leastShareIfAll(level.atRisk))
     ) as number
@@ -105,7 +114,10 @@ export class Survival {
   }
 }
 
-/** The lower confidence bound of a share, if all of this many samples belong to it (Clopper and Pearson). */
+/**
+ * The lower confidence bound of a share, if all of this many samples belong to it (Clopper and
+ * Pearson).
+ */
 function leastShareIfAll(samples: number): number {
   return TAIL ** (1 / samples)
 }

@@ -1,25 +1,39 @@
-// Tells a node that is gone from a crawler that is cut off. Otherwise an outage of the crawler's own link would end every session.
+// Tells a node that is gone from a crawler that is cut off. Otherwise an outage of the crawler's
+// own link would end every session.
 //
 // A visit that meets silence, a closed port or no route counts only if some node has answered just
-// before, or answers right afterwards. If none does, its outcome is OFFLINE, which leaves the node's
-// state unknown.
+// before, or answers right afterwards. If none does, its outcome is OFFLINE, which leaves the
+// node's state unknown.
 import { steadyMs } from '@halley/clock'
 import type { Walker } from '../walker.ts'
 
 /** Shorter than any visit that times out. */
 const RECENT_MS = 1_000
-/** The addresses that are kept as witnesses, and how many of them are asked first. They take turns, so that none is asked too often. */
+/**
+ * The addresses that are kept as witnesses, and how many of them are asked first. They take turns,
+ * so that none is asked too often.
+ */
 const WITNESSES = { kept: 24, asked: 3 }
 
-/** `up again`: the first witnesses were silent, so either they have left or the link was down for a while. */
+/**
+ * `up again`: the first witnesses were silent, so either they have left or the link was down for a
+ * while.
+ */
 type Uplink = 'up' | 'up again' | 'down'
 
-/** For one crawl. @param known addresses that have answered in earlier crawls: the witnesses until a node answers in this one */
+/**
+ * For one crawl.
+ * @param known addresses that have answered in earlier crawls: the witnesses until a node answers
+ *   in this one
+ */
 export function checkingUplink(walker: Walker, known: readonly string[]): Walker['open'] {
   let witnesses = known.slice(0, WITNESSES.kept)
   let answeredAt = Number.NEGATIVE_INFINITY
   let answers = 0
-  /** Usually the start address. It remains a witness, because the nodes that were visited last may leave together. */
+  /**
+   * Usually the start address. It remains a witness, because the nodes that were visited last may
+   * leave together.
+   */
   let firstToAnswer: string[] = []
   let asking: Promise<Uplink> | undefined
 

@@ -1,5 +1,6 @@
-// Generates ("draws") the random keys and client requests of a simulation's plan (../plan.ts). Most requests go to a few hot keys, so that
-// writes are concurrent. Most writes carry the context that the client last received, and so supersede the versions that it has seen.
+// Generates ("draws") the random keys and client requests of a simulation's plan (../plan.ts). Most
+// requests go to a few hot keys, so that writes are concurrent. Most writes carry the context that
+// the client last received, and so supersede the versions that it has seen.
 import type { NodeId, Prng } from '@halley/model'
 import { COLLECTING, PROGRAM_NAMES } from '../../world/programs.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan, WatcherPlan } from '../plan.ts'
@@ -53,7 +54,10 @@ export function drawClients(
   })
 }
 
-/** Draws clients that watch objects, most of them hot ones. Two thirds of the runs have none, because watchers make long traces. */
+/**
+ * Draws clients that watch objects, most of them hot ones. Two thirds of the runs have none,
+ * because watchers make long traces.
+ */
 export function drawWatchers(
   prng: Prng,
   nodes: readonly NodeId[],
@@ -66,7 +70,10 @@ export function drawWatchers(
   })
 }
 
-/** Draws slow clients of these keys, so that many ticks come between their requests. A few of their puts are dry runs. */
+/**
+ * Draws slow clients of these keys, so that many ticks come between their requests. A few of their
+ * puts are dry runs.
+ */
 export function drawSlowClients(
   prng: Prng,
   nodes: readonly NodeId[],
@@ -118,11 +125,12 @@ function drawStep(prng: Prng, habits: Habits, near: readonly NodeId[], tag: stri
   if (dice < gets) return { ...step, op: 'get', knowing: false }
   const knowing = prng.chance(contexts)
   if (dice < gets + deletes) return { ...step, op: 'delete', knowing }
-  // A put without code may create a plain value, which the next put replaces. Objects that accumulate their puts must not lose any, so
-  // their clients always have the code.
+  // A put without code may create a plain value, which the next put replaces. Objects that
+  // accumulate their puts must not lose any, so their clients always have the code.
   const collects = program !== undefined && COLLECTING.has(program)
   const code = program !== undefined && (collects || prng.chance(0.7))
-  // Objects that accumulate their puts do not expire, because everything in them would expire at once.
+  // Objects that accumulate their puts do not expire, because everything in them would expire at
+  // once.
   const ttl =
     !collects && prng.chance(expiring) ? { ttlMs: 100 + Math.round(prng.next() ** 2 * 30_000) } : {}
   return { ...step, op: 'put', knowing, tag, ...(code ? { code } : {}), ...ttl }

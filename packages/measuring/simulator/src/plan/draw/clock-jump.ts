@@ -1,5 +1,6 @@
-// Sets one clock of some simulation plans (../plan.ts) wrong by hours, as a wrong time zone does. Some values of these plans live for half
-// an hour, which is longer than any run, so only the wrong clock could end them.
+// Sets one clock of some simulation plans (../plan.ts) wrong by hours, as a wrong time zone does.
+// Some values of these plans live for half an hour, which is longer than any run, so only the wrong
+// clock could end them.
 //
 // In half of these plans nothing else fails, so that the strict checks of calm runs apply too.
 
@@ -46,7 +47,8 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
     ...(at === 0 && { thinkMs: step.thinkMs + MEASURED_MS }),
     ...(step.op === 'put' && plain.has(step.key) && prng.chance(0.3) && { ttlMs: HOUR_MS / 2 })
   })
-  // The manual requires grace times that exceed the skew. Nodes learn each other's clocks when they measure round trips.
+  // The manual requires grace times that exceed the skew. Nodes learn each other's clocks when they
+  // measure round trips.
   const { graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs } = NODE_DEFAULTS
   return {
     ...plan,

@@ -1,5 +1,5 @@
-// Generates ("draws") the random faults of a simulation's plan (../plan.ts). Each run has its own mixture, in which some kinds of fault are
-// frequent and others do not occur.
+// Generates ("draws") the random faults of a simulation's plan (../plan.ts). Each run has its own
+// mixture, in which some kinds of fault are frequent and others do not occur.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type KeyPlan } from '../plan.ts'
 
@@ -37,7 +37,9 @@ export function drawFaults(prng: Prng, options: FaultsOptions): FaultStep[] {
 /** Draws one fault, which may consist of several steps. */
 type Strike = (atMs: Millis) => FaultStep[]
 
-/** Draws how frequent each kind of fault is. Returns a function that draws faults from this mixture. */
+/**
+ * Draws how frequent each kind of fault is. Returns a function that draws faults from this mixture.
+ */
 function drawMixture(prng: Prng, { nodes, keys, longestMs }: FaultsOptions): Strike {
   const anyNode = (): NodeId => prng.pick(nodes)
   const someNodes = (): NodeId[] => nodes.filter(() => prng.chance(0.4))
@@ -159,7 +161,10 @@ export function drawWipes(prng: Prng, { nodes, spanMs }: FaultsOptions): FaultSt
   }))
 }
 
-/** The faults of a ring: it may begin as two islands that do not know each other, dead nodes are removed, and one node may leave. */
+/**
+ * The faults of a ring: it may begin as two islands that do not know each other, dead nodes are
+ * removed, and one node may leave.
+ */
 export function drawRingSteps(
   prng: Prng,
   options: FaultsOptions,
@@ -172,12 +177,14 @@ export function drawRingSteps(
     if (step.do !== 'die' || !prng.chance(0.7)) return []
     return [{ atMs: step.atMs + 500 + prng.below(20_000), do: 'remove', node: step.node }]
   })
-  // A node may leave only if enough others stay for the largest N. On an island, fewer than N may stay.
+  // A node may leave only if enough others stay for the largest N. On an island, fewer than N may
+  // stay.
   const mayLeave = nodes.length > 4 && deaths === 0
   if (!mayLeave || !prng.chance(0.5)) return [...islands, ...removals]
   const joinedMs = Math.max(0, ...islands.map(({ atMs, forMs }) => atMs + forMs + JOINED_MS))
   const atMs = Math.max(joinedMs, Math.round(prng.next() * spanMs))
-  // Most operators tell the node itself to leave. Some remove it at another node, as if it were dead.
+  // Most operators tell the node itself to leave. Some remove it at another node, as if it were
+  // dead.
   return [
     ...islands,
     ...removals,

@@ -1,5 +1,6 @@
-// Generates ("draws") the whole plan of a simulated run (../plan.ts) from a seed: the nodes, the world, the clients and the faults. Each part draws from a
-// random stream of its own, so that a change to one part leaves the others as they were.
+// Generates ("draws") the whole plan of a simulated run (../plan.ts) from a seed: the nodes, the
+// world, the clients and the faults. Each part draws from a random stream of its own, so that a
+// change to one part leaves the others as they were.
 
 import { createPrng, type Millis } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
@@ -33,7 +34,8 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
     calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - largestN))
   const clients = drawClients(prng.fork('clients'), { nodes, keys }, long ? 4 : 1)
   const spanMs = spanOf(clients)
-  // Shorter than the time after which the overlay forgets a node, so that a home that is down for a while stays a home.
+  // Shorter than the time after which the overlay forgets a node, so that a home that is down for a
+  // while stays a home.
   const longestMs = 0.6 * forgetAfterMs
   const options = {
     nodes,
@@ -65,8 +67,8 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
     watchers: drawWatchers(prng.fork('watchers'), nodes, keys),
     faults: isRing ? [...faults, ...ringSteps].sort((a, b) => a.atMs - b.atMs) : faults
   }
-  // Long absences (sleep.ts) go only into short runs that have faults but no deaths. Runs with faults and no sleeper may get restores, wipes and a wrong
-  // clock.
+  // Long absences (sleep.ts) go only into short runs that have faults but no deaths. Runs with
+  // faults and no sleeper may get restores, wipes and a wrong clock.
   const allowsNoSleep = calm || long || deaths > 0
   const sleepers = allowsNoSleep
     ? 0
@@ -84,8 +86,8 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
 }
 
 /**
- * How far apart the faults set the clocks. Both grace times are made longer by this. Otherwise a node whose clock is ahead would purge a
- * new tombstone at once, or drop new entries of a vector.
+ * How far apart the faults set the clocks. Both grace times are made longer by this. Otherwise a
+ * node whose clock is ahead would purge a new tombstone at once, or drop new entries of a vector.
  */
 function apartMs(faults: readonly FaultStep[]): Millis {
   const furthest = (way: 1 | -1): Millis => {
@@ -101,7 +103,9 @@ function apartMs(faults: readonly FaultStep[]): Millis {
 /** The longest time for which faults are drawn. */
 const SPAN_MS = 120_000
 
-/** About how long the clients will be busy: their pauses, and half as much again for the answers. */
+/**
+ * About how long the clients will be busy: their pauses, and half as much again for the answers.
+ */
 function spanOf(clients: readonly ClientPlan[]): Millis {
   const thinking = clients.map(({ steps }) => steps.reduce((sum, { thinkMs }) => sum + thinkMs, 0))
   return Math.min(SPAN_MS, 5_000 + 1.5 * Math.max(0, ...thinking))

@@ -1,8 +1,9 @@
-// Adds long absences to some simulation plans (../plan.ts): nodes that sleep for longer than tombstones are kept (the grace time).
+// Adds long absences to some simulation plans (../plan.ts): nodes that sleep for longer than
+// tombstones are kept (the grace time).
 //
-// Meanwhile objects are deleted, and the other nodes purge the tombstones. When the sleeper is back, its old copies must not bring the
-// objects back. The dangerous objects are those written just before it fell asleep and deleted soon after, so a dedicated client creates
-// some.
+// Meanwhile objects are deleted, and the other nodes purge the tombstones. When the sleeper is
+// back, its old copies must not bring the objects back. The dangerous objects are those written
+// just before it fell asleep and deleted soon after, so a dedicated client creates some.
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import type { Millis, NodeId, Prng } from '@halley/model'
@@ -11,7 +12,10 @@ import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan.t
 /** The share of plans that get sleepers, of those that allow them. */
 const SLEEPING = 0.3
 
-/** Returns the plan as it is, or with up to `max` nodes that sleep. `spanMs` is the time in which faults begin. */
+/**
+ * Returns the plan as it is, or with up to `max` nodes that sleep. `spanMs` is the time in which
+ * faults begin.
+ */
 export function withSleep(prng: Prng, plan: Plan, max: number, spanMs: Millis): Plan {
   if (max <= 0 || !prng.chance(SLEEPING)) return plan
   const { world, nodes, founders, faults } = plan
@@ -20,7 +24,8 @@ export function withSleep(prng: Prng, plan: Plan, max: number, spanMs: Millis): 
   const sleepers = new Set(Array.from({ length: max }, () => prng.pick(nodes.slice(0, founders))))
   // Vectors must not drop entries within minutes, because superseded versions would then come back.
   const { vectorKeep, vectorGraceMs } = NODE_DEFAULTS
-  // All sleepers fall asleep at about the same time, so that they may hold copies of the same objects.
+  // All sleepers fall asleep at about the same time, so that they may hold copies of the same
+  // objects.
   const fromMs = Math.round(prng.next() * 0.6 * spanMs)
   const sleeps = [...sleepers].map((node): FaultStep => {
     const atMs = fromMs + prng.below(5_000)
@@ -48,7 +53,9 @@ export function withSleep(prng: Prng, plan: Plan, max: number, spanMs: Millis): 
 /** Only this client uses these keys, so a deleted object stays deleted. */
 const LAST_KEYS: readonly KeyPlan[] = ['last0', 'last1', 'last2', 'last3'].map((key) => ({ key }))
 
-/** The client writes each key just before the first node falls asleep, and deletes it soon after. */
+/**
+ * The client writes each key just before the first node falls asleep, and deletes it soon after.
+ */
 function drawPutsThenDeletes(prng: Prng, awake: readonly NodeId[], atMs: Millis): ClientPlan {
   const name = 'last'
   const everyMs = 50 + prng.below(300)

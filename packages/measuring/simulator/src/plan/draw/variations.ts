@@ -1,5 +1,5 @@
-// The variations that some simulation plans (../plan.ts) get when all else is drawn, such as NAT or clients that retry. Each has its own random
-// stream, so it leaves the rest of the plan as it was.
+// The variations that some simulation plans (../plan.ts) get when all else is drawn, such as NAT or
+// clients that retry. Each has its own random stream, so it leaves the rest of the plan as it was.
 import { KEY_BYTES, type Key, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
 import { DIARY_QUORUM } from '../../world/diary.ts'
 import { DIARY, FIXED_DIARY } from '../../world/programs.ts'
@@ -18,7 +18,10 @@ import {
 } from '../plan.ts'
 import { drawSlowClients } from './clients.ts'
 
-/** In the order in which they are applied, by the name of their random stream. `share` is the share of plans that get the variation. */
+/**
+ * In the order in which they are applied, by the name of their random stream. `share` is the share
+ * of plans that get the variation.
+ */
 const VARIATIONS = {
   crowds: { share: 0.12, add: withCrowds },
   open: { share: 0.3, add: withPeerRules },
@@ -68,10 +71,14 @@ const SPLIT = 4
 /** Requests that a client sends without a pause. */
 const BURST = 4
 
-/** Many clients send their requests in bursts, so that events queue up at the hot keys and share commits. */
+/**
+ * Many clients send their requests in bursts, so that events queue up at the hot keys and share
+ * commits.
+ */
 function withCrowds(_: Prng, plan: Plan): Plan {
   const thinking = plan.clients[0]?.steps.map(({ thinkMs }) => thinkMs) ?? []
-  // The pauses between bursts keep the clients busy as long as before, so their requests still coincide with the faults.
+  // The pauses between bursts keep the clients busy as long as before, so their requests still
+  // coincide with the faults.
   const pauseMs = Math.ceil(
     (SPLIT * BURST * thinking.reduce((sum, ms) => sum + ms, 0)) / thinking.length
   )
@@ -86,9 +93,13 @@ function withCrowds(_: Prng, plan: Plan): Plan {
   return { ...plan, clients }
 }
 
-/** The nodes have no secret, as on an open network. They let a peer do only what its role needs, and refuse copies beyond their quotas. */
+/**
+ * The nodes have no secret, as on an open network. They let a peer do only what its role needs, and
+ * refuse copies beyond their quotas.
+ */
 function withPeerRules(prng: Prng, plan: Plan): Plan {
-  // Nodes on loopback also refuse copies, but let any peer read. Their gets therefore have more ways to get around full homes.
+  // Nodes on loopback also refuse copies, but let any peer read. Their gets therefore have more
+  // ways to get around full homes.
   const isOpenNetwork = !hasSmallQuotas(plan) || prng.chance(0.5)
   const node = { ...plan.world.node, isClosed: false, limitsCopies: true, isOpenNetwork }
   return { ...plan, world: { ...plan.world, node } }
@@ -119,7 +130,10 @@ function withNat(prng: Prng, plan: Plan): Plan {
   }
 }
 
-/** Adds clients that repeatedly get an object which counts its gets, so that it is written many times a second. */
+/**
+ * Adds clients that repeatedly get an object which counts its gets, so that it is written many
+ * times a second.
+ */
 function withCounting(prng: Prng, plan: Plan): Plan {
   const key = { key: VISITS, program: 'counter' } as const
   const thinkMs = prng.below(100)
@@ -192,7 +206,10 @@ function withOddKeys(prng: Prng, plan: Plan): Plan {
   return { ...renamed, world: { ...plan.world, bytes: true } }
 }
 
-/** Gives clients idempotency keys, so that they retry, and breaks some of their connections. It also adds clients of the ledger (check/once.ts). */
+/**
+ * Gives clients idempotency keys, so that they retry, and breaks some of their connections. It also
+ * adds clients of the ledger (check/once.ts).
+ */
 function withRetries(prng: Prng, plan: Plan): Plan {
   const losses = prng.pick([0.05, 0.2, 0.5])
   const retrying = ({ name, steps }: ClientPlan): ClientPlan => ({
@@ -237,7 +254,10 @@ function drawLedgerClient(prng: Prng, { nodes }: Plan, name: string): ClientPlan
   return { name, steps }
 }
 
-/** About half of the clients sign their requests. A few of the signatures are forged (check/proofs.ts). */
+/**
+ * About half of the clients sign their requests. A few of the signatures are forged
+ * (check/proofs.ts).
+ */
 function withUsers(prng: Prng, plan: Plan): Plan {
   const signing = ({ name, steps }: ClientPlan): ClientPlan => ({
     name,
@@ -249,7 +269,10 @@ function withUsers(prng: Prng, plan: Plan): Plan {
   }
 }
 
-/** Adds objects that tick, merge or refuse beside their clients, and perhaps a watcher (check/bystanders.ts). */
+/**
+ * Adds objects that tick, merge or refuse beside their clients, and perhaps a watcher
+ * (check/bystanders.ts).
+ */
 function withBystanders(prng: Prng, plan: Plan): Plan {
   const { nodes, world } = plan
   const programs = [
@@ -273,7 +296,10 @@ function withBystanders(prng: Prng, plan: Plan): Plan {
   }
 }
 
-/** Adds objects that are changed before a partition of the plan, and then on both of its sides. The last one gets new code too (check/parts.ts). */
+/**
+ * Adds objects that are changed before a partition of the plan, and then on both of its sides. The
+ * last one gets new code too (check/parts.ts).
+ */
 function withDiaries(prng: Prng, plan: Plan): Plan {
   const partition = plan.faults
     .filter((step) => step.do === 'partition')
@@ -305,7 +331,10 @@ function withDiaries(prng: Prng, plan: Plan): Plan {
   return { ...plan, keys: [...plan.keys, ...keys], clients: [...plan.clients, ...clients] }
 }
 
-/** Messages name long code by its hash. Simulated programs are too short for that, so this lowers the threshold to 0. */
+/**
+ * Messages name long code by its hash. Simulated programs are too short for that, so this lowers
+ * the threshold to 0.
+ */
 function withSharedCode(_: Prng, plan: Plan): Plan {
   return { ...plan, world: { ...plan.world, disk: { ...plan.world.disk, sharedCode: 0 } } }
 }
@@ -314,7 +343,10 @@ function withSynchronousLoads(_: Prng, plan: Plan): Plan {
   return { ...plan, world: { ...plan.world, disk: { ...plan.world.disk, loadsAtOnce: true } } }
 }
 
-/** A disk or a sandbox hangs in place of each slow disk, mostly for long enough that its node steps aside. */
+/**
+ * A disk or a sandbox hangs in place of each slow disk, mostly for long enough that its node steps
+ * aside.
+ */
 function withHangs(prng: Prng, plan: Plan): Plan {
   const faults = plan.faults.map((step): FaultStep => {
     if (step.do !== 'slow-disk') return step

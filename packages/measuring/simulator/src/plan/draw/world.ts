@@ -1,6 +1,6 @@
-// Generates ("draws") the random environment of a simulation's plan (../plan.ts), called its world, and the options of its nodes:
-// latencies, losses, disks, timeouts, budgets, and how long tombstones are kept (the grace time). A key's homes are the N nodes that store
-// it.
+// Generates ("draws") the random environment of a simulation's plan (../plan.ts), called its world,
+// and the options of its nodes: latencies, losses, disks, timeouts, budgets, and how long
+// tombstones are kept (the grace time). A key's homes are the N nodes that store it.
 
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/cores'
 import type { Millis, Prng, Quorum } from '@halley/model'
@@ -89,8 +89,9 @@ function drawNodeOptions(
     transfersAtOnce: 1 + prng.below(16),
     sweepEveryMs: 4_000 + prng.below(12_000),
     reclaimEveryMs: 3_000 + prng.below(20_000),
-    // Half of the runs have a grace time that ends within the run. It has to be longer than every fault. It also has to be longer than a
-    // copy is kept for a dead home, which lasts until the overlay has forgotten the home, and for two retries.
+    // Half of the runs have a grace time that ends within the run. It has to be longer than every
+    // fault. It also has to be longer than a copy is kept for a dead home, which lasts until the
+    // overlay has forgotten the home, and for two retries.
     graceMs: prng.chance(0.5) ? NODE_DEFAULTS.graceMs : forgetAfterMs + 30_000 + prng.below(30_000),
     mailboxEvents: prng.chance(0.1) ? 2 : NODE_DEFAULTS.mailboxEvents,
     turns: prng.chance(0.05) ? 4 : NODE_DEFAULTS.turns,
@@ -114,10 +115,16 @@ function drawHints(prng: Prng): Partial<NodeOptions> {
     : {}
 }
 
-/** How long it takes to move the copies that were kept for a dead home, after the overlay has forgotten the home: two slow sweeps. */
+/**
+ * How long it takes to move the copies that were kept for a dead home, after the overlay has
+ * forgotten the home: two slow sweeps.
+ */
 const REHOMED_MS = 50_000
 
-/** In some runs, vectors drop old entries: either so soon that faults still last, or once the copies for a dead home have moved. */
+/**
+ * In some runs, vectors drop old entries: either so soon that faults still last, or once the copies
+ * for a dead home have moved.
+ */
 function drawVectors(prng: Prng, forgetAfterMs: Millis): Partial<NodeOptions> {
   if (prng.chance(0.75)) return {}
   return {
@@ -131,13 +138,19 @@ function drawCoordinates(prng: Prng): Partial<NodeOptions> {
   return prng.chance(0.1) ? { coordinatesEveryMs: 2_000 + prng.below(20_000) } : {}
 }
 
-/** Leases end within the run, and objects choose their nodes several times. In half of the runs, objects may call others often. */
+/**
+ * Leases end within the run, and objects choose their nodes several times. In half of the runs,
+ * objects may call others often.
+ */
 function drawLeases(prng: Prng): Partial<NodeOptions> {
   const leases = { leaseMs: 4_000 + prng.below(16_000), selectEveryMs: 1_500 + prng.below(6_000) }
   return prng.chance(0.5) ? { ...leases, operationsMs: 20_000 } : leases
 }
 
-/** In some runs, the CPU budget of an object, of an owner or of a node is so small that most handlers are refused. */
+/**
+ * In some runs, the CPU budget of an object, of an owner or of a node is so small that most
+ * handlers are refused.
+ */
 function drawBudgets(prng: Prng): Partial<NodeOptions> {
   if (prng.chance(0.9)) return {}
   return prng.pick([

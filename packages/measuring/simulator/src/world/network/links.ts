@@ -1,5 +1,6 @@
-// The simulated links between nodes, one for each direction. A link has latency, and may lose, duplicate or reorder messages. Faults cut
-// links and slow them down. When a connection breaks, the messages in flight are lost.
+// The simulated links between nodes, one for each direction. A link has latency, and may lose,
+// duplicate or reorder messages. Faults cut links and slow them down. When a connection breaks, the
+// messages in flight are lost.
 
 import type { Message, Millis, NodeId, Prng } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
@@ -11,7 +12,10 @@ export interface LinksOptions {
   readonly latency: Latency
   /** Milliseconds from one node to another. By default, `latency` and `farthest` determine them. */
   readonly between?: (from: NodeId, to: NodeId) => Millis
-  /** How long a message occupies the line of its sender, on which later ones wait. By default, it does not. */
+  /**
+   * How long a message occupies the line of its sender, on which later ones wait. By default, it
+   * does not.
+   */
   readonly occupies?: (from: NodeId, message: Message) => Millis
   /** Each link multiplies the latency by a factor of its own, between 1 and this one. */
   readonly farthest: number
@@ -36,7 +40,9 @@ export interface LinksInit {
 /** What the two directions between two nodes have in common. */
 interface Pair {
   readonly factor: number
-  /** How often the connection broke. A message that was sent before the last break does not arrive. */
+  /**
+   * How often the connection broke. A message that was sent before the last break does not arrive.
+   */
   breaks: number
 }
 

@@ -1,9 +1,10 @@
 // The simulator's model of nodes behind NAT.
 //
 // 1. A node behind NAT can dial others, and cannot be dialled.
-// 2. Once it has dialled a node, messages pass both ways until one of the two goes down. Then it has to dial again.
-// 3. With `relays`, others reach it through a third node, and some seconds later perhaps directly. Such a link ends when its relay is gone.
-//    Without `relays`, two nodes behind NAT never connect.
+// 2. Once it has dialled a node, messages pass both ways until one of the two goes down. Then it
+//    has to dial again.
+// 3. With `relays`, others reach it through a third node, and some seconds later perhaps directly.
+//    Such a link ends when its relay is gone. Without `relays`, two nodes behind NAT never connect.
 import type { Millis, NodeId, Prng } from '@halley/model'
 
 export interface RelayOptions {

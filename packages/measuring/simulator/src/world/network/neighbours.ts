@@ -1,5 +1,6 @@
-// Tells a simulated node which nodes are near it in the Kademlia overlay, from which it derives the key ranges that it stores. As in the
-// real driver, this happens at intervals, and only if the nodes have changed.
+// Tells a simulated node which nodes are near it in the Kademlia overlay, from which it derives the
+// key ranges that it stores. As in the real driver, this happens at intervals, and only if the
+// nodes have changed.
 
 import { type Millis, type NodeId, sha256 } from '@halley/model'
 import type { Host } from '../host.ts'

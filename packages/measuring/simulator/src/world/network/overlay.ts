@@ -1,8 +1,10 @@
-// Drives the Kademlia overlay of each simulated node. Halley's real code (membership/src/overlay) decides when to make a lookup, whom to ask, and when to
-// forget a node. This file stands in for libp2p's kad-dht: it answers FIND_NODE from the asked node's roster, its list of known nodes.
+// Drives the Kademlia overlay of each simulated node. Halley's real code (membership/src/overlay)
+// decides when to make a lookup, whom to ask, and when to forget a node. This file stands in for
+// libp2p's kad-dht: it answers FIND_NODE from the asked node's roster, its list of known nodes.
 //
-// Two things are simpler than on real nodes. A roster outlasts a restart, as if all nodes of the address book were redialled at once. And
-// a join takes no time, because a real node starts to serve only after it.
+// Two things are simpler than on real nodes. A roster outlasts a restart, as if all nodes of the
+// address book were redialled at once. And a join takes no time, because a real node starts to
+// serve only after it.
 
 import {
   BUCKET_SIZE,
@@ -25,7 +27,10 @@ export interface OverlayOptions {
   readonly timeoutMs: number
   /** How long attempts to reach a node have to fail until it is forgotten. */
   readonly forgetAfterMs: number
-  /** How long the result of a lookup stays valid for its region of keys. If absent, a node makes a full lookup each time, which finds more bugs. */
+  /**
+   * How long the result of a lookup stays valid for its region of keys. If absent, a node makes a
+   * full lookup each time, which finds more bugs.
+   */
   readonly refreshMs?: number
 }
 
@@ -45,7 +50,10 @@ export interface OverlayInit {
   readonly roundTrip: RoundTrip
   /** The visiting nodes that are connected to this node. */
   readonly visitorsOf: (node: NodeId) => readonly NodeId[]
-  /** What a node says of itself when it meets a peer, whose roster keeps that as `metAs`: it holds no keys, or it came after its neighbours held copies. */
+  /**
+   * What a node says of itself when it meets a peer, whose roster keeps that as `metAs`: it holds
+   * no keys, or it came after its neighbours held copies.
+   */
   readonly greetsAs: (node: NodeId) => 'empty' | 'late' | undefined
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
@@ -62,7 +70,10 @@ interface Member {
   listed?: readonly NodeId[] | undefined
 }
 
-/** A whole lookup may take this multiple of the time for one request, as with the defaults of real nodes. */
+/**
+ * A whole lookup may take this multiple of the time for one request, as with the defaults of real
+ * nodes.
+ */
 const LOOKUP_TIMEOUTS = 2.5
 
 const positionOf = memoize(100_000, (name: string) => targetOf(name).position)
@@ -83,7 +94,10 @@ export class Overlay {
     }))
   }
 
-  /** The node has started, and joins. @param stores false for a visiting node that will never store */
+  /**
+   * The node has started, and joins.
+   * @param stores false for a visiting node that will never store
+   */
   start(node: NodeId, stores: boolean): void {
     const { options, agenda, visitorsOf } = this.#init
     const { k, alpha, timeoutMs, refreshMs = 0 } = options
@@ -179,7 +193,10 @@ export class Overlay {
     if (member.roster.dialFailed(peer, now)) member.listed = undefined
   }
 
-  /** `node` redials a peer from which it was cut off, until it forgets the peer. Without `refreshMs` this is skipped, since its lookups fail instead. */
+  /**
+   * `node` redials a peer from which it was cut off, until it forgets the peer. Without `refreshMs`
+   * this is skipped, since its lookups fail instead.
+   */
   redial(node: NodeId, peer: NodeId, isStillCut: () => boolean): void {
     const { refreshMs, timeoutMs, forgetAfterMs } = this.#init.options
     if (refreshMs === undefined) return
@@ -211,7 +228,9 @@ export class Overlay {
     return this.#member(node).roster.get(peer)?.metAs
   }
 
-  /** How many of the k nearest nodes that the node's last join has heard of have not answered yet. */
+  /**
+   * How many of the k nearest nodes that the node's last join has heard of have not answered yet.
+   */
   unmet(node: NodeId): number {
     return this.#member(node).core?.unmet ?? 0
   }
@@ -229,7 +248,10 @@ export class Overlay {
     return this.#member(node).roster.get(peer)?.isOnlySighted === false
   }
 
-  /** All nodes in the roster of `node`. The same list is returned as long as the roster does not change. */
+  /**
+   * All nodes in the roster of `node`. The same list is returned as long as the roster does not
+   * change.
+   */
   contacts(node: NodeId): readonly NodeId[] {
     const member = this.#member(node)
     member.listed ??= Array.from(member.roster.all(), ({ id }) => id)

@@ -1,5 +1,6 @@
-// Tells simulated nodes which others are connected. A new connection is reported to both nodes. As on a real network, a broken one is
-// reported only sometimes; otherwise the node has to detect it by timeouts.
+// Tells simulated nodes which others are connected. A new connection is reported to both nodes. As
+// on a real network, a broken one is reported only sometimes; otherwise the node has to detect it
+// by timeouts.
 
 import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
@@ -17,13 +18,22 @@ export interface PresenceOptions {
   readonly noticing: Latency
   /** How long it takes to connect. */
   readonly connecting: Latency
-  /** When the overlay tries for the last time to reach a node that is down. It is then removed from the routing tables. */
+  /**
+   * When the overlay tries for the last time to reach a node that is down. It is then removed from
+   * the routing tables.
+   */
   readonly forgetAfterMs: Millis
-  /** The nodes that a node connects to: all, or only those in its routing table, which is for large worlds. Default: all. */
+  /**
+   * The nodes that a node connects to: all, or only those in its routing table, which is for large
+   * worlds. Default: all.
+   */
   readonly reach?: 'all' | 'near'
 }
 
-/** How long nodes count as connected while their relay is replaced, as in packages/dht/network/src/peers/presence.ts. */
+/**
+ * How long nodes count as connected while their relay is replaced, as in
+ * packages/dht/network/src/peers/presence.ts.
+ */
 const NEXT_RELAY_MS: Millis = 2_000
 /** When two nodes that found no relay try again. */
 const REDIAL_MS: Millis = 5_000
@@ -36,7 +46,10 @@ export interface PresenceInit {
   readonly hosts: ReadonlyMap<NodeId, Host>
   readonly links: Links
   readonly overlay: Overlay
-  /** Each node counts its connected peers' N, R and W as votes, to find out whether its own settings are outvoted. */
+  /**
+   * Each node counts its connected peers' N, R and W as votes, to find out whether its own settings
+   * are outvoted.
+   */
   readonly votes: Votes
   readonly agenda: Agenda
   readonly trace: Trace
@@ -158,8 +171,9 @@ export class Presence {
   }
 
   /**
-   * Breaks the links whose relay is gone. Their ends dial each other through the next relay. If that takes too long, each end may be told that the other is
-   * lost. Otherwise the nodes notice nothing but the loss of messages.
+   * Breaks the links whose relay is gone. Their ends dial each other through the next relay. If
+   * that takes too long, each end may be told that the other is lost. Otherwise the nodes notice
+   * nothing but the loss of messages.
    */
   #replaceRelays(): void {
     const { links, agenda } = this.#init
@@ -179,14 +193,20 @@ export class Presence {
     this.connect(a, b)
   }
 
-  /** Whether `from` can dial `to`. Without relays, a node behind NAT only dials nodes in its routing table. */
+  /**
+   * Whether `from` can dial `to`. Without relays, a node behind NAT only dials nodes in its routing
+   * table.
+   */
   #dials(from: NodeId, to: NodeId): boolean {
     const { nat } = this.#init.links
     if (!nat.hasRelays && nat.isBehind(from) && !this.#init.overlay.knows(from, to)) return false
     return nat.passes(from, to)
   }
 
-  /** The overlay tries to reach the node again, now and after `forgetAfterMs`. If both attempts fail, it forgets the node. */
+  /**
+   * The overlay tries to reach the node again, now and after `forgetAfterMs`. If both attempts
+   * fail, it forgets the node.
+   */
   #redial(node: NodeId, peer: NodeId): void {
     for (const ms of [0, this.#init.options.forgetAfterMs])
       this.#init.agenda.after(this.#takes('noticing') + ms, () => {

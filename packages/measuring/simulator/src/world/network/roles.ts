@@ -1,9 +1,12 @@
-// Tells simulated nodes the roles of their peers: whether a peer stores copies or only visits, as it does during probation. Each node decides on its own
-// role with Halley's real code (membership/src/overlay/roles.ts).
+// Tells simulated nodes the roles of their peers: whether a peer stores copies or only visits, as
+// it does during probation. Each node decides on its own role with Halley's real code
+// (membership/src/overlay/roles.ts).
 //
-// When two nodes connect, each sends a claim: its role, and whether the network is established. A node that holds nothing claims to be a newcomer. It
-// becomes a visiting node if the answer says that the network is established, or has agreed on another quorum than its own.
-// `votes` tracks which quorum the homes agree on, `presence` which nodes are connected, and `neighbours` tells a node which others are near it.
+// When two nodes connect, each sends a claim: its role, and whether the network is established. A
+// node that holds nothing claims to be a newcomer. It becomes a visiting node if the answer says
+// that the network is established, or has agreed on another quorum than its own. `votes` tracks
+// which quorum the homes agree on, `presence` which nodes are connected, and `neighbours` tells a
+// node which others are near it.
 
 import { membersOn } from '@halley/cores'
 import { OwnRole } from '@halley/membership'
@@ -27,7 +30,10 @@ export class Roles {
     this.#init = init
   }
 
-  /** The node has just started. The first contact that answers tells it whether the network is established. */
+  /**
+   * The node has just started. The first contact that answers tells it whether the network is
+   * established.
+   */
   started(host: Host, contacts: readonly NodeId[]): void {
     const { overlay, votes, roundTrip } = this.#init
     const { id, options, disk } = host
@@ -46,7 +52,8 @@ export class Roles {
     const first = contacts.find((contact) => roundTrip(id, contact) !== undefined)
     if (first !== undefined) {
       const own = role.claimFor(first)
-      // `greeted` compares the newcomer's `quorum` in its claim with `agreed` in the answer. `quorums` has both, so it is added to both.
+      // `greeted` compares the newcomer's `quorum` in its claim with `agreed` in the answer.
+      // `quorums` has both, so it is added to both.
       const quorums = own.role === 'newcomer' ? votes.joined(id, first) : {}
       role.greeted({ ...own, ...quorums }, { ...this.#roles.get(first)?.claimFor(id), ...quorums })
       // A visiting node enters no roster, so only its connection lets the first lookup ask it.
@@ -55,7 +62,10 @@ export class Roles {
     if (role.isVisitor) host.take({ type: 'placement.role', node: id, stores: false })
   }
 
-  /** Executes the effect `placement.declare`: tells the node and its peers whether it stores copies from now on. */
+  /**
+   * Executes the effect `placement.declare`: tells the node and its peers whether it stores copies
+   * from now on.
+   */
   declare(host: Host, stores: boolean): void {
     const { hosts, overlay, presence, neighbours, votes, agenda, roundTrip } = this.#init
     const { id, life } = host

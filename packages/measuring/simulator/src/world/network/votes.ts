@@ -1,5 +1,6 @@
-// The nodes of a network have to use the same N, R and W. Each node counts the settings of its peers as votes, to find out whether it is outvoted.
-// This file runs that vote for each simulated node, as packages/dht/network/src/cluster/exclusion.ts does for a real one.
+// The nodes of a network have to use the same N, R and W. Each node counts the settings of its
+// peers as votes, to find out whether it is outvoted. This file runs that vote for each simulated
+// node, as packages/dht/network/src/cluster/exclusion.ts does for a real one.
 import { type NodeId, type QuorumSettings, QuorumVote, quorumSettingsOf } from '@halley/model'
 import type { Host } from '../host.ts'
 import type { Overlay } from './overlay.ts'
@@ -41,7 +42,10 @@ export class Votes {
     this.#voters.set(id, { host, quorum, vote, trusted: new Set(contacts), connected: new Set() })
   }
 
-  /** A newcomer has met its first node. Returns its quorum, and the one that the network has agreed on. */
+  /**
+   * A newcomer has met its first node. Returns its quorum, and the one that the network has agreed
+   * on.
+   */
   joined(node: NodeId, first: NodeId): { quorum?: QuorumSettings; agreed?: QuorumSettings } {
     if (!this.isContested) return {}
     const [voter, { agreed }] = [this.#voter(node), this.#count(first)]

@@ -1,15 +1,22 @@
-// The index of Coral (NSDI 2004), a content distribution network. A node that has fetched a page puts its own address under the page's key,
-// so a flash crowd is a storm of gets and puts for one key. Two ideas cope with it:
-// - Sloppy hashing: a put stops at a node that is full and loaded, and is stored further from the key, where gets then find it.
-// - Levels: nearby nodes form clusters, each with a DHT of its own. A get searches the nearest cluster first.
+// The index of Coral (NSDI 2004), a content distribution network. A node that has fetched a page
+// puts its own address under the page's key, so a flash crowd is a storm of gets and puts for one
+// key. Two ideas cope with it:
+// - Sloppy hashing: a put stops at a node that is full and loaded, and is stored further from the
+//   key, where gets then find it.
+// - Levels: nearby nodes form clusters, each with a DHT of its own. A get searches the nearest
+//   cluster first.
 //
-// Level 0 is Kademlia, with its maintenance. Clusters and their tables are made from global knowledge, at no cost.
+// Level 0 is Kademlia, with its maintenance. Clusters and their tables are made from global
+// knowledge, at no cost.
 import { BITS, type IdSet, Kademlia, type Lookup, parameters, sharedBits } from 'halley-dht/lab'
 
 const { sloppy, levels, values, leakage, ttl } = parameters({
   sloppy: true,
   levels: 3,
-  /** A node is full with this many values for a key that have more than half of their lifetime left (M). */
+  /**
+   * A node is full with this many values for a key that have more than half of their lifetime left
+   * (M).
+   */
   values: 4,
   /** A node is loaded once this many puts for a key have passed it in the last minute (β). */
   leakage: 12,
@@ -102,7 +109,10 @@ export default class Coral extends Kademlia {
     else super.route(lookup)
   }
 
-  /** The best next hops. A hop corrects as few bits as it can, so that the paths to a key merge into a tree with few branches. */
+  /**
+   * The best next hops. A hop corrects as few bits as it can, so that the paths to a key merge into
+   * a tree with few branches.
+   */
   #nextHops(key: number, level: number): number[] {
     const nearer = [...(this.#tables[level] ?? [])].filter((id) => (id ^ key) < (this.id ^ key))
     const byBit = (a: number, b: number) => sharedBits(a, this.id) - sharedBits(b, this.id)

@@ -1,6 +1,7 @@
 import { type ClientOptions, createClient, createUser } from 'halley-dht/client'
 
-// The nodes and the token. In development the plugin for Vite serves this file, and in production the nodes do.
+// The nodes and the token. In development the plugin for Vite serves this file, and in production
+// the nodes do.
 const options: ClientOptions = await (await fetch('/halley.json')).json()
 
 // Visitors who have not signed in are known by a key pair, which their browser keeps.

@@ -1,4 +1,5 @@
-// A browser shim for Node's `Buffer`: the package `buffer`, plus what it lacks, which is base64url and copying into a plain Uint8Array.
+// A browser shim for Node's `Buffer`: the package `buffer`, plus what it lacks, which is base64url
+// and copying into a plain Uint8Array.
 import { Buffer } from 'buffer'
 
 const { from, prototype } = Buffer

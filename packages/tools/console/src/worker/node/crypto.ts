@@ -1,5 +1,5 @@
-// A browser shim for the parts of `node:crypto` that the cores and the sandbox use. `crypto.subtle` is asynchronous, and handlers cannot
-// wait for it.
+// A browser shim for the parts of `node:crypto` that the cores and the sandbox use. `crypto.subtle`
+// is asynchronous, and handlers cannot wait for it.
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha256, sha512 } from '@noble/hashes/sha2.js'
 import { shake256 } from '@noble/hashes/sha3.js'
@@ -39,7 +39,8 @@ export function createPublicKey({ key }: { readonly key: { readonly x: string } 
 }
 
 export function verify(_: null, data: Data, publicKey: Uint8Array, signature: Uint8Array): boolean {
-  // Use RFC 8032 rules rather than ZIP 215, as Node.js does. They differ for a few keys and signatures.
+  // Use RFC 8032 rules rather than ZIP 215, as Node.js does. They differ for a few keys and
+  // signatures.
   return ed25519.verify(signature, bytesOf(data), publicKey, { zip215: false })
 }
 
@@ -64,7 +65,9 @@ function refuse(): never {
 
 export { refuse as createPrivateKey, refuse as generateKeyPairSync, refuse as sign }
 
-/** Only the encrypted cursors of index queries need these functions, and the worker runs no queries. */
+/**
+ * Only the encrypted cursors of index queries need these functions, and the worker runs no queries.
+ */
 function unsupported(): never {
   throw new Error('the console cannot seal cursors')
 }

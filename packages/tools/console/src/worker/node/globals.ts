@@ -1,5 +1,5 @@
-// Browser shims for the Node.js globals that the cores and the sandbox use. bin/build.ts injects them into
-// the modules that use them.
+// Browser shims for the Node.js globals that the cores and the sandbox use. bin/build.ts injects
+// them into the modules that use them.
 export { Buffer } from './buffer.ts'
 
 /** Uses a MessageChannel, because `setTimeout` would wait for at least four milliseconds. */

@@ -1,7 +1,11 @@
-// Browser shims for the few other Node.js functions that the sandbox imports. bin/build.ts substitutes them.
+// Browser shims for the few other Node.js functions that the sandbox imports. bin/build.ts
+// substitutes them.
 import { setImmediate as soon } from './globals.ts'
 
-/** `node:util`. A browser cannot tell whether an object is a proxy. That is harmless, because only the console's own values are checked. */
+/**
+ * `node:util`. A browser cannot tell whether an object is a proxy. That is harmless, because only
+ * the console's own values are checked.
+ */
 export const types = { isProxy: () => false }
 
 /** `node:timers/promises` */
@@ -22,7 +26,10 @@ export function availableParallelism(): number {
 /** The path of the sandbox's WebAssembly binary, which bin/build.ts injects. */
 declare const INTERPRETER: string
 
-/** The engine of the sandbox (sandbox/src/wasm/engine.ts). The node serves the same binary beside this script. */
+/**
+ * The engine of the sandbox (sandbox/src/wasm/engine.ts). The node serves the same binary beside
+ * this script.
+ */
 export async function readInterpreter(): Promise<Uint8Array> {
   const url = new URL(INTERPRETER, import.meta.url)
   const answer = await fetch(url)
@@ -50,8 +57,8 @@ export function receiveMessageOnPort(): undefined {
 }
 
 /**
- * Replaces the sandbox's worker pool (sandbox/src/pool/pool.ts). Handlers run in the web worker itself, and code that needs a larger stack
- * is refused.
+ * Replaces the sandbox's worker pool (sandbox/src/pool/pool.ts). Handlers run in the web worker
+ * itself, and code that needs a larger stack is refused.
  */
 export class Pool {
   /** @param answer receives the reply, as with the real pool */
@@ -70,7 +77,10 @@ export class Pool {
 /** Replaces sandbox/src/pool/long-pool.ts, which only a sandbox with worker threads uses. */
 export const LongPool = Pool
 
-/** Replaces the host's side of `crypto.subtle` (sandbox/src/web/subtle.ts). A browser's own is asynchronous, and handlers cannot wait for it. */
+/**
+ * Replaces the host's side of `crypto.subtle` (sandbox/src/web/subtle.ts). A browser's own is
+ * asynchronous, and handlers cannot wait for it.
+ */
 export function subtle(): never {
   throw new DOMException(
     'a browser cannot run crypto.subtle for a handler; use `halley try`',
