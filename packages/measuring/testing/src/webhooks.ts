@@ -22,8 +22,7 @@ export interface TestDestination {
    * failed connection, and a promise that never settles simulates a destination that hangs.
    * Simulated time continues while the promise is pending.
    */
-  // biome-ignore lint/suspicious/noConfusingVoidType: a function that returns nothing accepts the
-  // request
+  // biome-ignore lint/suspicious/noConfusingVoidType: returning nothing accepts the request
   receive(request: TestWebhook): TestResponse | void | Promise<TestResponse | void>
 }
 

@@ -2,8 +2,7 @@
 // (docs/build/deploying.md#migrating-many-rows). In a bundle, guest/migrations.js runs them.
 import type { Row, RowRange } from './rows.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: the rows have shapes that today's types no longer
-// describe
+// biome-ignore lint/suspicious/noExplicitAny: today's types do not describe old rows
 export interface Migration<Value = any, Instance = any> extends RowRange {
   /**
    * Halley calls this function for each row in the range, in key order. It may put and delete rows,

@@ -128,9 +128,9 @@ interface Handlers<Own extends object, Payload, Incoming> {
    * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies
    * besides the homes: elements of `neighbors`, or their ids. It may change only `local`.
    */
-  // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing chooses nobody
   selectReplicas?(
     neighbors: readonly Neighbor[]
+    // biome-ignore lint/suspicious/noConfusingVoidType: returning nothing chooses nobody
   ): Awaitable<readonly (string | Neighbor)[] | null | void>
   /**
    * Runs on a delete, and permits it only by returning `true`. Without it, only the creator may

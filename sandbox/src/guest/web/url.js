@@ -187,8 +187,7 @@ export class URL {
     this.#parts = valid(host('changeUrl', this.#current().href, name, value))
   }
   get searchParams() {
-    // biome-ignore lint/suspicious/noAssignInExpressions: two statements would cost handlers more
-    // instructions
+    // biome-ignore lint/suspicious/noAssignInExpressions: it saves handlers instructions
     return (this.#params ??= link(new URLSearchParams(this.#parts.search), () => {
       this.#isStale = true
     }))

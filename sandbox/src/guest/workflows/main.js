@@ -9,8 +9,7 @@
 // An entry is one input in the run's journal. The heap is the interpreter's memory, with the
 // suspended function; the node caches it between events. `rules` is the run's revision of the
 // rules, from 1. It chooses the policy: the code for races and cancellation.
-// biome-ignore-all assist/source/organizeImports: the modules run in this order, and some patch
-// `Promise`
+// biome-ignore-all assist/source/organizeImports: some modules patch `Promise` for later ones
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { events, log, rules } from '../host.js'

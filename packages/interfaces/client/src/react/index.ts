@@ -123,8 +123,7 @@ export function useRoom<T = AnyClass>(
   { on = {}, onMissed, ...options }: UseRoomOptions<T> = {}
 ): LiveRoom<T> {
   const key = keyOf(['room', name, id || ''], options.args ?? [])
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room, and
-  // `presence` is only the first value
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room
   const subscription = useMemo(() => {
     if (!id) return undefined
     const start = joining(() => client.room<T>(name, id, { ...options, keepTrying: true }))

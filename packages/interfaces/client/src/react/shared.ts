@@ -85,8 +85,7 @@ export function useShared<State>(
   initial: State
 ): State {
   const { client, key } = subscription ?? {}
-  // biome-ignore lint/correctness/useExhaustiveDependencies: subscriptions with the same client and
-  // key are interchangeable
+  // biome-ignore lint/correctness/useExhaustiveDependencies: client and key identify it
   const subscribe = useCallback(
     (listener: () => void) => {
       const shared = subscription && open(subscription)

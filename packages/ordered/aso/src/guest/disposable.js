@@ -4,8 +4,7 @@
 
 /** @typedef {{ thrown: unknown } | undefined} Failure */
 
-// biome-ignore lint/suspicious/noShadowRestrictedNames: the bundle may declare these names, and has
-// not initialised them yet
+// biome-ignore lint/suspicious/noShadowRestrictedNames: the bundle may declare these names later
 const { Error, Object, Promise, Reflect, ReferenceError, Symbol, TypeError } = globalThis
 const { dispose, asyncDispose } = /** @type {Record<string, symbol>} */ (
   /** @type {unknown} */ (Symbol)

@@ -4,8 +4,7 @@ import { type Client, createClient } from '@halley/client'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered } from './keys.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: the reference of the HTTP API says what each route
-// answers
+// biome-ignore lint/suspicious/noExplicitAny: each route answers in its own form
 export type Json = any
 
 export interface Answer {

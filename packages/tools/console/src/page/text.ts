@@ -3,8 +3,8 @@
 import { wallMs } from '@halley/clock'
 
 /** Control characters, bidirectional marks and overrides, and zero-width characters. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
 const HIDDEN =
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
   /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g
 
 export function printable(text: string): string {
