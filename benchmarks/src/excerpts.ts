@@ -3,8 +3,6 @@
 import { table } from './figures.ts'
 
 interface Excerpt {
-  /** Default: the suite that has the excerpt's name. */
-  readonly suite?: string
   /** The position of the table among those that the suite shows. Default: the first. */
   readonly position?: number
   /** Matches the first cell of each row that is kept. Default: all rows. */
@@ -16,11 +14,10 @@ interface Excerpt {
   readonly columns?: readonly string[]
 }
 
-/** By the name in the comment above the table. */
+/** By the name of the suite, which stands in the comment above the table. */
 export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   'round-trips': {},
   hyperswarm: {},
-  'swarm-bytes': {},
   dht: {
     rows: /^[\w-]+$/,
     columns: [
@@ -32,28 +29,18 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
       'MB a node'
     ]
   },
-  unseen: {},
-  crdt: {},
-  large: {},
+  unseen: { rows: /^(a get|a put|its CPU|at rest)/ },
   bulk: {},
-  watchers: { columns: ['server, ms', 'writer and watchers, ms', 'both, as a multiple of etcd'] },
   counters: {
     rows: /instance|one client/,
-    columns: ['calls a second', 'cold', 'p99, ms', 'CPU, µs', 'peer']
-  },
-  'storm peaks': {
-    suite: 'storm',
-    rows: /^(values5|etcd5):/,
-    columns: ['peak, requests a second', 'cold peak', 'lost writes']
+    columns: ['calls a second', 'p99, ms', 'CPU, µs', 'peer']
   },
   storm: {
     position: 1,
     rows: /^(values5|etcd5):/,
     columns: ['% within 300 ms', 'seconds to recover', 'requests', 'failures']
   },
-  bittorrent: { rows: /swarms/, columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs'] },
-  'light-tracker': {},
-  mainline: {}
+  bittorrent: { rows: /^100,000 swarms/, columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs'] }
 }
 
 /**

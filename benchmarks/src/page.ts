@@ -39,13 +39,9 @@ export async function renewPage(root = ROOT): Promise<void> {
     const shown = (await load()).show(written.result)
     const caption = measured(name, written)
     page?.sections.set(title, [title, shown, caption].join('\n\n'))
-    for (const [marker, excerpt] of Object.entries(EXCERPTS))
-      if ((excerpt.suite ?? marker) === name)
-        manual = withTable(
-          manual,
-          `<!-- ${marker} -->\n\n`,
-          `${excerptOf(shown, excerpt)}\n\n${caption}`
-        )
+    const excerpt = EXCERPTS[name]
+    if (excerpt !== undefined)
+      manual = withTable(manual, `<!-- ${name} -->\n\n`, `${excerptOf(shown, excerpt)}\n\n${caption}`)
   }
   writeFileSync(join(root, MANUAL), manual)
   for (const { path, sections } of pages)

@@ -105,7 +105,9 @@ function multipleOf(line: Line, result: BreadthResult): string {
 
 export function show(result: BreadthResult): string {
   return [
-    `The milliseconds of CPU that all processes use, at the size N and at ${SCALE} times that. ▲ marks a cost that grows over ${TOLERANCE} times as fast as the work. [The method](../../docs/reference/performance.md#every-feature) explains the baselines.`,
+    `The milliseconds of CPU that all processes use, at the size N and at ${SCALE} times that. ▲ marks a cost that grows over ${TOLERANCE} times as fast as the work. The row \`call\` is marked by design, because each call loads and stores its whole state. \`breadth=rows,steps,client\` chooses rows and interfaces.`,
+    'Each interface has a lone node, with a data folder except in the test network (`testing`). One operation runs at a time, and its result is checked. The two sizes take turns, for three rounds of 50 ms of CPU after a short warm-up, and the figure is the median. It is higher than under sustained load, and deferred work may land in the next row, so repeat a surprising row alone. Imports, exports, backups and restores run once, on a new node. The column HTTP also has the servers, the tracker, pages and webhooks, whose figures include much of their warm-up.',
+    'The last column compares the most expensive interface with a baseline. It ignores the command if there are other interfaces, because a command mostly pays for its start. The baseline is etcd 3.4 through its JSON gateway, which imports by transactions of 100 puts. If etcd lacks the feature, it is a set of 100 bytes through the same interface.',
     table(
       ['row', 'what', 'N', 'work', ...NAMES, `at ${SCALE} N`],
       Object.entries(result).map(([name, line]) => [

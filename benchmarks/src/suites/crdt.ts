@@ -135,7 +135,9 @@ async function create(
 }
 
 export function show(rows: readonly CrdtRow[]): string {
-  return table(
+  const method =
+    'What [`crdt` types](../../docs/build/objects/crdt.md) add to an update of one entry. The same handler runs on a field with and without the declaration. Three nodes with data folders run in one process, and the figure is its CPU time. One client writes through the object’s coordinator. All objects take turns of 200 updates, for five rounds after three of warm-up. A record has a text, a boolean and a counter.'
+  const costs = table(
     ['field', 'plain, µs', 'declared, µs', 'ratio', 'plain, bytes', 'declared, bytes'],
     rows.map(({ subject, plain, declared }) => [
       subject,
@@ -146,4 +148,5 @@ export function show(rows: readonly CrdtRow[]): string {
       declared.bytes
     ])
   )
+  return `${method}\n\n${costs}`
 }

@@ -144,7 +144,7 @@ async function compareStart({ processes, url, client }: Nodes, compare: Compare)
 
 export function show(lines: readonly Line[]): string {
   return [
-    `The milliseconds of CPU for one request, of ${NODES} nodes and their client.`,
+    `The milliseconds of CPU for one request, of ${NODES} nodes with data folders and their JavaScript client, which sends one request at a time. etcd 3.4 has as many members, and its client converts each value to the base64 that its JSON gateway needs. The JSON is a list of 10,000 small records. Each request and its baseline take turns, for five rounds of ten after a short warm-up.`,
     table(
       ['request', 'CPU, ms', 'baseline', 'its CPU, ms', 'ratio'],
       lines.map(({ what, baseline, ms: [ours, theirs] }) => [
