@@ -177,12 +177,11 @@ const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameter
 const ROUTES = SECTIONS.flatMap((section) => {
   const [, method, pattern] = /^([A-Z]+) (\/\S*)/.exec(section) ?? []
   if (method === undefined || pattern === undefined) return []
-  const [common = ''] = /^\[Common parameters\].*/m.exec(section) ?? []
-  const borrowed = [...section.matchAll(/^Parameters as in \[`(.+?)`\].*?: (.*)/gm)].flatMap(
-    ([, route, names = '']) =>
-      among(parametersIn(SECTIONS.find((other) => other.startsWith(`${route}\n`))!), names)
+  const [shared = ''] = /^- Shared: .*/m.exec(requestPart(section)) ?? []
+  const borrowed = [...shared.matchAll(/\[`(.+?)`\]\(.*?#(.+?)\)/g)].flatMap(([, name, anchor]) =>
+    parametersIn(SECTIONS.find((other) => anchorOf(other) === anchor)!).filter((one) => one.name === name)
   )
-  const parameters = [...parametersIn(section), ...borrowed, ...among(COMMON, common)]
+  const parameters = [...parametersIn(section), ...borrowed]
   if (!pattern.startsWith('/v1/http/')) return { method, pattern, parameters }
   // The reference has one section for all that a class answers.
   return ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'].flatMap((method) =>
@@ -190,13 +189,19 @@ const ROUTES = SECTIONS.flatMap((section) => {
   )
 })
 
-function among(parameters: ReturnType<typeof parametersIn>, names: string) {
-  return parameters.filter(({ name }) => names.includes(`\`${name}\``))
+/** As GitHub makes it from the section's heading. */
+function anchorOf(section: string): string {
+  const [heading = ''] = section.toLowerCase().split('\n')
+  return heading.replace(/[^\w -]/g, '').replaceAll(' ', '-')
+}
+
+function requestPart(section: string): string {
+  return section.split('**Response**')[0]!
 }
 
 function parametersIn(section: string) {
-  const rows = section.split('| response |')[0]!.matchAll(/^\| `(.+?)` \| (query|header|body) \|/gm)
-  return [...rows].map(([, name = '', part]) => ({ name, part }))
+  const items = requestPart(section).matchAll(/^- `(.+?)`(?: \((query|header)\))?:/gm)
+  return [...items].map(([, name = '', part = 'body']) => ({ name, part }))
 }
 
 const OBJECT_ROUTES = ROUTES.filter(({ pattern }) => pattern.startsWith('/v1/objects/'))

@@ -24,12 +24,11 @@ import { anchor, MADE, sentence, table } from './markdown.ts'
 interface Explanation {
   /** What happened, and the names of the details that come with it. */
   readonly means: string
-  /** What to do, in whole sentences. */
-  readonly advice: string
-  /**
-   * The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts
-   * says that.
-   */
+  /** What to do, in whole sentences. Absent if that is obvious, or if the message says it. */
+  readonly advice?: string
+  /** The node handles this error itself, so no user has to look it up. */
+  readonly isInternal?: true
+  /** The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts says that. */
   readonly retry?: true
 }
 
@@ -47,13 +46,13 @@ const CLIENT: readonly Table[] = [CLIENT_ERRORS]
 const BITTORRENT: readonly Table[] = [MAINLINE_ERRORS, BITTORRENT_ERRORS]
 /** Errors that handlers get, in addition to those that clients get. */
 const HANDLERS: readonly Table[] = [CALL_ERRORS, STEP_ERRORS]
-/**
- * Errors that never reach a client: the rest of the tables above, and those of the lower layers.
- */
+/** The codes of those tables that have no HTTP status. */
+const UNANSWERED = REQUESTS.map((one) => only(one, (code) => !isAnswered(code)))
+const OF_RUNS = /^(?:RUN_|WORKFLOW_|JOURNAL_|REPLAY_|CLEANUP_|SIGNALS_|STEPS_|REQUEST_UNANSWERED)/
+const RUNS = UNANSWERED.map((one) => only(one, (code) => OF_RUNS.test(code)))
+/** Errors that never reach a client: the rest of the tables above, and those of the lower layers. */
 const NODE: readonly Table[] = [
-  ...REQUESTS.map((one) =>
-    Object.fromEntries(Object.entries(one).filter(([code]) => !isAnswered(code)))
-  ),
+  ...UNANSWERED.map((one) => only(one, (code) => !OF_RUNS.test(code))),
   ...[NETWORK_ERRORS, STORAGE_ERRORS, REWRITE_ERRORS]
 ]
 
@@ -62,6 +61,10 @@ const EFFECTS: Record<Effect, string> = {
   value: 'a plain write',
   unknown: 'unknown',
   done: 'it has run'
+}
+
+function only(codes: Table, isKept: (code: string) => boolean): Table {
+  return Object.fromEntries(Object.entries(codes).filter(([code]) => isKept(code)))
 }
 
 function isAnswered(code: string): code is keyof typeof STATUSES {
@@ -81,22 +84,29 @@ export function errorsPage(codes: Iterable<string>): string {
   const unknown = Object.keys(RETRIES).filter((code) => !explained.has(code))
   if (unknown.length > 0)
     throw new Error(`the table of retries has codes that do not exist: ${unknown.join(', ')}`)
-  const answered = explain(REQUESTS).flatMap(([code, ...rest]) =>
-    isAnswered(code)
-      ? [[name(code), String(STATUSES[code]), ...rest, EFFECTS[effectOf({ code })]]]
-      : []
+  const answered = explain(REQUESTS).flatMap(({ code, text }) =>
+    isAnswered(code) ? [{ code, cells: [name(code), String(STATUSES[code]), text] }] : []
   )
+  const lasting = answered.filter(({ code }) => isLasting(code)).map(({ cells }) => cells)
+  const temporary = answered
+    .filter(({ code }) => !isLasting(code))
+    .map(({ code, cells }) => [...cells, retryOf({ code }), EFFECTS[effectOf({ code })]])
   const others = (tables: readonly Table[]) =>
     table(
-      ['code', 'what happened', 'what to do', 'retry'],
-      explain(tables).map(([code, ...rest]) => [name(code), ...rest])
+      ['code', 'meaning'],
+      explain(tables).map(({ code, text }) => [name(code), text])
     )
+  const internal = [...REQUESTS, ...NODE].flatMap((one) =>
+    Object.keys(one).filter((code) => one[code]?.isInternal)
+  )
+  const internalNames = [...new Set(internal)].sort().map(name).join(', ')
   return `# Error codes
 
 ${MADE}
 
-A code never changes its meaning, but its message may change. The details hold the figures and names that the message mentions. A link to
-a code ends in its name, such as \`errors.md#NOT_FOUND\`.
+This page says what each error code means, and what to do about it. A code never changes its
+meaning, but its message may change. The details hold the figures and names that the message
+mentions, such as \`used\` and \`allowed\` for a limit.
 
 | where | how an error looks |
 | --- | --- |
@@ -104,15 +114,22 @@ a code ends in its name, such as \`errors.md#NOT_FOUND\`.
 | library | a \`HalleyError\` with \`code\`, \`message\` and \`details\` |
 | command line | \`halley: message (CODE)\` on standard error, and exit code 1; with \`--json\` the same JSON as over HTTP. Wrong usage has exit code 2 and no code. |
 
-"Retry" says whether the same request may succeed without a change: \`now\`, within seconds or at another node, which the client and the
-command line do automatically if that is [safe](../build/client.md#retries); \`later\`; or \`no\`.
+## Requests that fail in the cluster
 
-"Effect" says what the failed attempt may have done to the object. "A plain write" means that no handler has changed anything, but that a
-put or delete without one may still appear. With the detail \`outcome\`, the effect is unknown whatever the code.
+"Retry" is \`now\` if the same request may succeed within seconds, or at another node. The client and
+the command line then retry by themselves, if that is [safe](../build/client.md#retries).
 
-## Requests
+"Effect" says what the failed attempt may have done to the object. "A plain write" means that no
+handler has changed anything, but that a put or delete without one may still appear. If an error has
+the detail \`outcome\`, its effect is unknown, whatever the code.
 
-${table(['code', 'HTTP:', 'what happened', 'what to do', 'retry', 'effect'], answered)}
+${table(['code', 'HTTP:', 'meaning', 'retry', 'effect'], temporary)}
+
+## Requests that are refused
+
+These requests have had no effect, and a retry fails again until something is changed.
+
+${table(['code', 'HTTP:', 'meaning'], lasting)}
 
 ## In handlers
 
@@ -122,13 +139,21 @@ the code.
 
 ${others(HANDLERS)}
 
-## Nodes and runs
+## Workflows
 
-Most of these make \`createNode\` and \`halley start\` fail. While a node runs, a request that meets a disk error fails with \`STORAGE_FAILED\`,
-and has the disk's code as \`details.reason\`. An error on a connection to another node does not by itself fail a request: the node retries, or asks another
-one. This table also has the errors of a workflow's runs.
+A [run](../build/runs.md) fails with these codes, or refuses a request with them.
+
+${others(RUNS)}
+
+## Nodes
+
+Most of these make \`createNode\` and \`halley start\` fail. While a node runs, a request that meets a
+disk error fails with \`STORAGE_FAILED\`, and has the disk's code as \`details.reason\`.
 
 ${others(NODE)}
+
+Halley's own parts also use these codes among themselves: ${internalNames}.
+They need no action.
 
 ## Client
 
@@ -148,23 +173,24 @@ ${others(BITTORRENT)}
 `
 }
 
-/**
- * The description of each code, sorted. Several packages may throw the same code for different
- * reasons.
- */
-function explain(tables: readonly Table[]): (readonly [code: string, ...rest: string[]])[] {
-  const either = (texts: readonly string[]) => [...new Set(texts)].join(' Or: ')
-  return [...new Set(tables.flatMap(Object.keys))].sort().map((code) => {
-    const reasons = tables.flatMap((one) => (Object.hasOwn(one, code) ? (one[code] ?? []) : []))
-    return [
+/** Whether the request has had no effect, and would fail again. */
+function isLasting(code: string): boolean {
+  return retryOf({ code }) === 'no' && effectOf({ code }) === 'none'
+}
+
+/** The description of each code, sorted. Several packages may throw the same code for different reasons. */
+function explain(tables: readonly Table[]): { code: string; text: string }[] {
+  const entries = tables.flatMap((one) => Object.entries(one)).filter(([, one]) => !one.isInternal)
+  return [...Map.groupBy(entries, ([code]) => code)]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([code, reasons]) => ({
       code,
-      either(reasons.map(({ means }) => sentence(means))),
-      either(reasons.map(({ advice }) => advice)),
-      either(
-        reasons.map(({ retry }) => (retry && !(code in RETRIES) ? 'later' : retryOf({ code })))
-      )
-    ]
-  })
+      text: [...new Set(reasons.map(([, one]) => textOf(one)))].join(' Or: ')
+    }))
+}
+
+function textOf({ means, advice, retry }: Explanation): string {
+  return [sentence(means), advice, retry && 'A retry may help.'].filter(Boolean).join(' ')
 }
 
 /** A link to a code that several sections have leads to the first. */

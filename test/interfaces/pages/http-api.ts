@@ -16,20 +16,11 @@ import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 const APPLICATION_ROUTES = 'docs/reference/http-api.md'
 const OPERATOR_ROUTES = 'packages/interfaces/gateway/operator-api.md'
 
-const PARAMETERS = ['parameter', 'in', 'meaning']
-
-const ANSWERS = ['response', 'in', 'meaning']
-
-/**
- * A header or a query parameter that so many routes share is listed among the common parameters.
- */
+/** A header or a query parameter that so many routes share is listed among the common parameters. */
 const COMMON_FROM = 8
 
-/**
- * A row that is repeated is described only under its first route, unless its meaning is as short as
- * a link to it.
- */
-const LINKED_FROM_WORDS = 6
+/** What the page says once for all routes: see `applicationPage`. */
+const REFUSED_CONDITION = /^`If-(?:None-)?Match`,header,Refused/
 
 /**
  * @param lines the report's lines, which show what the routes accept and return
@@ -65,8 +56,8 @@ export function httpApiPages(
   ])
 }
 
-function isForOperators({ about }: Described): boolean {
-  return about.right === 'operate' || about.right === 'monitor'
+function isForOperators({ about, path }: Described): boolean {
+  return about.right === 'operate' || about.right === 'monitor' || path.startsWith('/console')
 }
 
 function applicationPage(
@@ -78,29 +69,33 @@ function applicationPage(
 
 ${MADE}
 
-A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
-[tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. The token must have the scope of the route, or a later one in
-the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The scope \`call:CLASS\` allows only the routes that name it.
+This page has the routes that applications use. [Routes for operators](${operatorRoutes})
+has those for deploys, listings, monitoring, backups and trackers.
 
-This page has the routes that applications use. [Routes for operators](${operatorRoutes}) has those for deploys, listings, monitoring, backups and
-trackers.
+A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
+[tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. The token must
+have the scope that the route names, if any, or a later one in the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}.
+The scopes \`call:CLASS\` and \`owned\` allow only the routes that name them.
 
 - Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, responses have a
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
 - In a path, \`{key}\` is the key of an object, and the other placeholders are names. A key or id is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - A value that JSON cannot express is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
 - A route under \`/v1\` refuses the parameters, properties and \`Halley-\` headers that are not listed here, so that a misspelt one is not ignored.
+- Calls and runs refuse \`If-Match\` and \`If-None-Match\`: let the method check its condition.
 - A route responds with status 200 unless it lists other statuses.
 - Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
 
-${overview(routes)}
+${contents(routes)}
 
 ## Common parameters
 
-Each route says which of these it takes.
+Below, a parameter or a response field is a property of the JSON body, unless it is marked as part of
+the path, the query or the headers. One that several routes share is described once, and the other
+routes link to it. These are the most common ones:
 
-${table(PARAMETERS, [...common.values()])}
+${[...common.values()].map(itemOf).join('\n')}
 
 ${routes.map((route) => section(route, routes, common)).join('\n\n')}
 
@@ -108,8 +103,8 @@ ${ROOMS_ON_A_WEBSOCKET}
 
 ## Errors
 
-[errors.md](errors.md) explains each code: what happened, what to do, and whether a retry helps. A route may return the errors that it lists,
-and those of any request.
+[errors.md](errors.md) has the status and the meaning of each code. Besides the errors that it lists,
+a route may return those of everything that it involves:
 
 ${table(
   ['errors of', 'codes'],
@@ -126,7 +121,7 @@ function operatorPage(routes: readonly Described[], common: ReadonlyMap<string, 
 
 ${MADE}
 
-These routes need the scope \`monitor\` or \`operate\`. The \`halley\` commands and the console call them for you. The [HTTP API](http-api.md) has the
+Except for the console's files, these routes need the scope \`monitor\` or \`operate\`. The \`halley\` commands and the console call them for you. The [HTTP API](http-api.md) has the
 rules that all routes share, and the routes that applications use.
 
 ${overview(routes)}
@@ -147,16 +142,30 @@ function fromOperatorPage(link: string): string {
   return posix.relative(posix.dirname(OPERATOR_ROUTES), target)
 }
 
+/** A line for each kind of resource, such as objects or workflows. */
+function contents(routes: readonly Described[]): string {
+  const kinds = Map.groupBy(routes, ({ path }) => /^\/v1\/(\w+)\/:/.exec(path)?.[1] ?? 'others')
+  return table(
+    ['resource', 'routes'],
+    [...kinds]
+      .sort(([a], [b]) => Number(a === 'others') - Number(b === 'others'))
+      .map(([kind, own]) => [kind, own.map(linkTo).join(', ')])
+  )
+}
+
+function linkTo(route: Route): string {
+  return `[\`${titleOf(route)}\`](#${idOf(route)})`
+}
+
+function scopeOf({ about }: Described): string {
+  const scopes = [about.right, about.isForVisitors && 'call', about.isForOwnedKeys && 'owned']
+  return scopes.filter(Boolean).join(' or ')
+}
+
 function overview(routes: readonly Described[]): string {
   return table(
     ['route', 'scope', 'what it does'],
-    routes.map((route) => [
-      `[\`${titleOf(route)}\`](#${idOf(route)})`,
-      route.about.right +
-        (route.about.isForVisitors ? ', or call' : '') +
-        (route.about.isForOwnedKeys ? ', or owned' : ''),
-      firstSentence(route.about.does)
-    ])
+    routes.map((route) => [linkTo(route), scopeOf(route), firstSentence(route.about.does)])
   )
 }
 
@@ -184,7 +193,7 @@ function parametersOf({ about }: Described): string[][] {
       ([, , meaning = '']) => !/^Name of the \w+\.$/.test(meaning)
     ),
     ...rows('query', about.query),
-    ...rows('header', about.headers),
+    ...rows('header', about.headers).filter((row) => !REFUSED_CONDITION.test(String(row))),
     ...rows('body', about.body)
   ]
 }
@@ -204,28 +213,22 @@ function commonParameters(routes: readonly Described[]): Map<string, string[]> {
   )
 }
 
-/**
- * Sorts rows into those that the route describes itself, and a line for each earlier route that has
- * described others.
- */
+/** Sorts rows into those that the route describes itself, and links to those that stand earlier. */
 function withoutRepeats(
   route: Described,
   routes: readonly Described[],
-  rowsOf: (route: Described) => string[][]
+  rowsOf: (route: Described) => string[][],
+  common: ReadonlyMap<string, unknown> = new Map()
 ): { own: string[][]; links: string[] } {
-  const byRoute = Map.groupBy(rowsOf(route), (row) =>
-    row[2]!.split(' ').length < LINKED_FROM_WORDS
-      ? route
-      : routes.find((other) => rowsOf(other).map(String).includes(String(row)))!
-  )
-  const links = [...byRoute]
-    .filter(([first]) => first !== route)
-    .map(([first, shared]) => `as in [\`${titleOf(first)}\`](#${idOf(first)}): ${namesOf(shared)}.`)
-  return { own: byRoute.get(route) ?? [], links }
-}
-
-function namesOf(rows: readonly string[][]): string {
-  return rows.map(([name]) => name).join(', ')
+  const own: string[][] = []
+  const links: string[] = []
+  for (const row of rowsOf(route)) {
+    const first = routes.find((other) => rowsOf(other).map(String).includes(String(row)))!
+    if (common.has(String(row))) links.push(`[${row[0]}](#common-parameters)`)
+    else if (first !== route) links.push(`[${row[0]}](#${idOf(first)})`)
+    else own.push(row)
+  }
+  return { own, links }
 }
 
 function section(
@@ -233,38 +236,36 @@ function section(
   routes: readonly Described[],
   common: ReadonlyMap<string, unknown>
 ): string {
-  const {
-    does,
-    statuses,
-    errors = [],
-    example = `http://127.0.0.1:7070${route.path}`
-  } = route.about
-  const isCommon = (row: string[]) => common.has(String(row))
-  const shared = parametersOf(route).filter(isCommon)
-  const parameters = withoutRepeats(route, routes, (one) =>
-    parametersOf(one).filter((row) => !isCommon(row))
-  )
+  const { does, statuses, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
+  const parameters = withoutRepeats(route, routes, parametersOf, common)
   const answers = withoutRepeats(route, routes, answersOf)
-  const response = [...rows('status', statuses), ...answers.own]
-  const groups = errors.filter((one) => one in ERRORS_OF).map((one) => `[${one}](#${groupId(one)})`)
+  const outcomes = Object.entries(statuses ?? {}).map(([status, text]) => `- Status ${status}: ${sentence(text)}`)
   const codes = errors.filter((one) => !(one in ERRORS_OF))
-  const named = [
-    ...(groups.length === 0 ? [] : [`those of ${groups.join(', ')}`]),
-    ...codes.map(link)
-  ]
   return [
     `## ${titleOf(route)}`,
-    does,
+    route.about.right === 'none' ? does : `${does} Scope: ${scopeOf(route)}.`,
     `\`\`\`\ncurl ${example}\n\`\`\``,
-    ...(parameters.own.length === 0 ? [] : [table(PARAMETERS, parameters.own)]),
-    ...parameters.links.map((link) => `Parameters ${link}`),
-    ...(shared.length === 0
-      ? []
-      : [`[Common parameters](#common-parameters): ${namesOf(shared)}.`]),
-    ...(response.length === 0 ? [] : [table(ANSWERS, response)]),
-    ...answers.links.map((link) => `Response fields ${link}`),
-    ...(named.length === 0 ? [] : [`Errors: ${named.join(', ')}.`])
+    ...list('Parameters', [...parameters.own.map(itemOf), ...linksItem('Shared', parameters.links)]),
+    ...list('Response', [
+      ...outcomes,
+      ...answers.own.map(itemOf),
+      ...linksItem('Shared', answers.links),
+      ...linksItem('[Errors](#errors)', codes.map(link))
+    ])
   ].join('\n\n')
+}
+
+function list(title: string, items: readonly string[]): string[] {
+  return items.length === 0 ? [] : [`**${title}**`, items.join('\n')]
+}
+
+function itemOf([name, where, meaning = '']: readonly string[]): string {
+  const place = where === 'body' ? '' : ` (${where})`
+  return `- ${name}${place}: ${meaning.replace(/^`true`:/, 'If `true`,')}`
+}
+
+function linksItem(label: string, links: readonly string[]): string[] {
+  return links.length === 0 ? [] : [`- ${label}: ${links.join(', ')}.`]
 }
 
 function rows(where: string, texts: Readonly<Record<string, string>> = {}): string[][] {
@@ -280,7 +281,7 @@ function link(code: string): string {
 }
 
 function linked(codes: readonly (keyof typeof STATUSES)[]): string {
-  return codes.map((code) => `${link(code)} (${STATUSES[code]})`).join(', ')
+  return codes.map(link).join(', ')
 }
 
 /** Whatever a line of the report mentions that the route's description lacks. */

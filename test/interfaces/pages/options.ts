@@ -109,7 +109,8 @@ export function tuningPage(options: readonly DeclaredOption[]): string {
 
 ${MADE}
 
-These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1. Some also have a flag of \`halley start\`.
+These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1, and a name that
+ends in \`Ms\` counts milliseconds. Some also have a flag of \`halley start\`.
 
 ${tuningTable(options.filter(({ of }) => of === 'halley CreateNodeOptions.tuning'))}
 `
@@ -186,15 +187,14 @@ function libraryTable(of: string, options: readonly DeclaredOption[]): string {
 function tuningTable(options: readonly DeclaredOption[]): string {
   const rows: OptionTable = TUNING_OPTIONS
   return table(
-    ['option', 'default:', 'flag', 'meaning'],
+    ['option and flag', 'default:', 'meaning'],
     options
       .toSorted((a, b) => (a.name < b.name ? -1 : 1))
       .map(({ name, text }) => {
         const flag = rows[name]?.flag.split(' ')[0]
         return [
-          `${anchor(name)}\`${name}\``,
+          `${anchor(name)}\`${name}\`${flag === undefined ? '' : `, \`${flag}\``}`,
           grouped(NODE_DEFAULTS[name as keyof typeof NODE_DEFAULTS] as number),
-          flag === undefined ? '' : `\`${flag}\``,
           sentence(text)
         ]
       })
