@@ -40,7 +40,10 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
     rows: /^(values5|etcd5):/,
     columns: ['% within 300 ms', 'seconds to recover', 'requests', 'failures']
   },
-  bittorrent: { rows: /^100,000 swarms/, columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs'] }
+  bittorrent: {
+    rows: /^100,000 swarms/,
+    columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs']
+  }
 }
 
 /**

@@ -41,7 +41,11 @@ export async function renewPage(root = ROOT): Promise<void> {
     page?.sections.set(title, [title, shown, caption].join('\n\n'))
     const excerpt = EXCERPTS[name]
     if (excerpt !== undefined)
-      manual = withTable(manual, `<!-- ${name} -->\n\n`, `${excerptOf(shown, excerpt)}\n\n${caption}`)
+      manual = withTable(
+        manual,
+        `<!-- ${name} -->\n\n`,
+        `${excerptOf(shown, excerpt)}\n\n${caption}`
+      )
   }
   writeFileSync(join(root, MANUAL), manual)
   for (const { path, sections } of pages)

@@ -166,9 +166,6 @@ const SECTIONS = [
 ].flatMap((page) =>
   readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8').split(/^## /m)
 )
-const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameters')).flatMap(
-  parametersIn
-)
 
 /**
  * The routes and their parameters, from the reference that is generated from the gateway. So new
@@ -179,7 +176,9 @@ const ROUTES = SECTIONS.flatMap((section) => {
   if (method === undefined || pattern === undefined) return []
   const [shared = ''] = /^- Shared: .*/m.exec(requestPart(section)) ?? []
   const borrowed = [...shared.matchAll(/\[`(.+?)`\]\(.*?#(.+?)\)/g)].flatMap(([, name, anchor]) =>
-    parametersIn(SECTIONS.find((other) => anchorOf(other) === anchor)!).filter((one) => one.name === name)
+    parametersIn(SECTIONS.find((other) => anchorOf(other) === anchor)!).filter(
+      (one) => one.name === name
+    )
   )
   const parameters = [...parametersIn(section), ...borrowed]
   if (!pattern.startsWith('/v1/http/')) return { method, pattern, parameters }

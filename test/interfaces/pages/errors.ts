@@ -28,7 +28,10 @@ interface Explanation {
   readonly advice?: string
   /** The node handles this error itself, so no user has to look it up. */
   readonly isInternal?: true
-  /** The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts says that. */
+  /**
+   * The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts
+   * says that.
+   */
   readonly retry?: true
 }
 
@@ -50,7 +53,9 @@ const HANDLERS: readonly Table[] = [CALL_ERRORS, STEP_ERRORS]
 const UNANSWERED = REQUESTS.map((one) => only(one, (code) => !isAnswered(code)))
 const OF_RUNS = /^(?:RUN_|WORKFLOW_|JOURNAL_|REPLAY_|CLEANUP_|SIGNALS_|STEPS_|REQUEST_UNANSWERED)/
 const RUNS = UNANSWERED.map((one) => only(one, (code) => OF_RUNS.test(code)))
-/** Errors that never reach a client: the rest of the tables above, and those of the lower layers. */
+/**
+ * Errors that never reach a client: the rest of the tables above, and those of the lower layers.
+ */
 const NODE: readonly Table[] = [
   ...UNANSWERED.map((one) => only(one, (code) => !OF_RUNS.test(code))),
   ...[NETWORK_ERRORS, STORAGE_ERRORS, REWRITE_ERRORS]
@@ -178,7 +183,10 @@ function isLasting(code: string): boolean {
   return retryOf({ code }) === 'no' && effectOf({ code }) === 'none'
 }
 
-/** The description of each code, sorted. Several packages may throw the same code for different reasons. */
+/**
+ * The description of each code, sorted. Several packages may throw the same code for different
+ * reasons.
+ */
 function explain(tables: readonly Table[]): { code: string; text: string }[] {
   const entries = tables.flatMap((one) => Object.entries(one)).filter(([, one]) => !one.isInternal)
   return [...Map.groupBy(entries, ([code]) => code)]

@@ -16,7 +16,9 @@ import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 const APPLICATION_ROUTES = 'docs/reference/http-api.md'
 const OPERATOR_ROUTES = 'packages/interfaces/gateway/operator-api.md'
 
-/** A header or a query parameter that so many routes share is listed among the common parameters. */
+/**
+ * A header or a query parameter that so many routes share is listed among the common parameters.
+ */
 const COMMON_FROM = 8
 
 /** What the page says once for all routes: see `applicationPage`. */
@@ -236,16 +238,26 @@ function section(
   routes: readonly Described[],
   common: ReadonlyMap<string, unknown>
 ): string {
-  const { does, statuses, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
+  const {
+    does,
+    statuses,
+    errors = [],
+    example = `http://127.0.0.1:7070${route.path}`
+  } = route.about
   const parameters = withoutRepeats(route, routes, parametersOf, common)
   const answers = withoutRepeats(route, routes, answersOf)
-  const outcomes = Object.entries(statuses ?? {}).map(([status, text]) => `- Status ${status}: ${sentence(text)}`)
+  const outcomes = Object.entries(statuses ?? {}).map(
+    ([status, text]) => `- Status ${status}: ${sentence(text)}`
+  )
   const codes = errors.filter((one) => !(one in ERRORS_OF))
   return [
     `## ${titleOf(route)}`,
     route.about.right === 'none' ? does : `${does} Scope: ${scopeOf(route)}.`,
     `\`\`\`\ncurl ${example}\n\`\`\``,
-    ...list('Parameters', [...parameters.own.map(itemOf), ...linksItem('Shared', parameters.links)]),
+    ...list('Parameters', [
+      ...parameters.own.map(itemOf),
+      ...linksItem('Shared', parameters.links)
+    ]),
     ...list('Response', [
       ...outcomes,
       ...answers.own.map(itemOf),

@@ -68,7 +68,8 @@ function shownRange({ allowed, text }: Field<unknown>): string {
   const range = allowed
     .replace(/^an? (\w+) such as .*?(, (?:up to|below|or) .*)?$/, 'a $1$2')
     .replace(/^a whole number from /, '')
-  const isObvious = /^(?:yes or no|a time|a size|a share(?:, up to 100 %)?|the path of a file)$/.test(range)
+  const isObvious =
+    /^(?:yes or no|a time|a size|a share(?:, up to 100 %)?|the path of a file)$/.test(range)
   const areExplained = range.split(/, | or /).every((choice) => text.includes(`\`${choice}\``))
   return isObvious || areExplained ? '' : `Allowed: ${range}.`
 }

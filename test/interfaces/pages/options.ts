@@ -109,8 +109,7 @@ export function tuningPage(options: readonly DeclaredOption[]): string {
 
 ${MADE}
 
-These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1, and a name that
-ends in \`Ms\` counts milliseconds. Some also have a flag of \`halley start\`.
+These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1. Some also have a flag of \`halley start\`.
 
 ${tuningTable(options.filter(({ of }) => of === 'halley CreateNodeOptions.tuning'))}
 `
