@@ -1,4 +1,5 @@
-# Alerts for Prometheus. Name this file in prometheus.yml, and let the job that scrapes the nodes be called halley:
+# Alerts for Prometheus. Name this file in prometheus.yml, and let the job that scrapes the nodes be
+# called halley:
 #
 #   rule_files: [alerts.yml]
 #   scrape_configs:

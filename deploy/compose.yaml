@@ -5,7 +5,8 @@
 #   docker compose --project-name halley --file deploy/compose.yaml up --build --detach
 #   HALLEY_TOKEN=@deploy/tokens npx halley status
 #
-# Each node has a name in the network of the containers, tells the others that name, and finds them by one of theirs.
+# Each node has a name in the network of the containers, tells the others that name, and finds them
+# by one of theirs.
 x-node: &node
   image: halley
   build:

@@ -35,7 +35,8 @@ export default {
       .map(({ id }) => id)
       .filter((id) => id !== here)
     const answers = await comet.get(comet.getASOKey(), others)
-    const heard = answers.filter(({ error }) => error?.code !== 'NOT_FOUND') // without nodes that have no copy
+    // Leave out the nodes that have no copy.
+    const heard = answers.filter(({ error }) => error?.code !== 'NOT_FOUND')
     return [
       { node: here, log: local.log ?? [] },
       ...heard.map(({ node, value, error }) => ({ node, log: value ?? error.code }))

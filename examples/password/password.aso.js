@@ -24,7 +24,8 @@ export default {
   onMerge(siblings) {
     if (siblings.some(({ state }) => state.origin !== this.origin))
       throw new Error('these are different objects')
-    return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state // each was made with the password
+    // Each sibling was made with the password.
+    return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state
   },
   lock(password) {
     if (typeof password !== 'string' || password === '') return null

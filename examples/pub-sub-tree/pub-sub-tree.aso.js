@@ -47,7 +47,8 @@ export default {
     this.published = this.latest(Object.assign({}, ...states.map(({ published }) => published)))
     this.waiting = [...new Set(states.flatMap(({ waiting }) => waiting))].slice(-MOST)
     this.owed = [...this.children] // each side has passed down only its own news
-    comet.setTimer('again', { at: Math.max(...siblings.map(({ writtenAt }) => writtenAt)) }) // at once
+    // That time is past, so the timer runs at once.
+    comet.setTimer('again', { at: Math.max(...siblings.map(({ writtenAt }) => writtenAt)) })
     return this
   },
   latest(published) {

@@ -10,7 +10,8 @@ export default {
     if (!Number.isInteger(cost) || cost < 1 || cost > this.burst) return { allowed: false }
     const now = comet.getSystemTime()
     local.buckets = this.notFull(local.buckets ?? {}, now)
-    const name = comet.hash(JSON.stringify([user, who])).slice(0, 32) // short, and never a name like __proto__
+    // A hash is short, and never a name like __proto__.
+    const name = comet.hash(JSON.stringify([user, who])).slice(0, 32)
     const tokens = this.filled(local.buckets[name], now)
     if (tokens < cost)
       return { allowed: false, retryMs: Math.ceil(((cost - tokens) / this.perSecond) * 1000) }

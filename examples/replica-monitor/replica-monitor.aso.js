@@ -5,7 +5,8 @@ const ASKED = 8 // nodes: the homes, and the first ones that replace a home when
 export default {
   value: null,
   everyMs: 600_000,
-  replicas: {}, // node → when it was first and last seen with a copy, and the number of reads there by each reader
+  // node → when it was first and last seen with a copy, and each reader's number of reads there
+  replicas: {},
   onPut() {
     comet.setTimer('visit', { every: this.everyMs })
     return this

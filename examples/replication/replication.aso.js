@@ -18,6 +18,7 @@ export default {
     return this.value
   },
   onMerge(siblings) {
-    return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state // the later value wins
+    // The later value wins.
+    return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state
   }
 }

@@ -31,7 +31,8 @@ export default {
     return payload === 'there?' && object === comet.getASOKey() ? 'here' : this.value
   },
   onMerge(siblings) {
-    return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state // the later value wins
+    // The later value wins.
+    return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state
   }
 }
 

@@ -20,7 +20,8 @@ export default {
     if (payload?.leaves) return []
     // The reports are in `local`, because the other replicas can do without them.
     local.numbers ??= {} // name → number
-    local.reports ??= new Uint8Array((PEERS * (PEERS - 1)) / 2) // for each pair: who measured it (one bit) and the result, or 0
+    // For each pair: who measured it (one bit) and the result, or 0.
+    local.reports ??= new Uint8Array((PEERS * (PEERS - 1)) / 2)
     local.lacks ??= [] // for each number: milliseconds to add to the distance of the peer
     if (known === undefined || now - known.at > FRESH_MS) {
       if (known === undefined) this.forget(now)

@@ -1,7 +1,8 @@
 // A Halley network whose nodes are gateways of the Mainline DHT, and a swarm whose peers find each
 // other through them.
 //
-//   peer (bittorrent-dht) ── simulated internet ──► gateway ──► node ── simulated links ──► the swarm's object at three nodes
+//   peer (bittorrent-dht) ── simulated internet ──► gateway ──► node
+//   node ── simulated links ──► the swarm's object at three nodes
 //
 // The gateways are what `halley start --bittorrent … --bittorrent-proximity` starts.
 import { readFile } from 'node:fs/promises'

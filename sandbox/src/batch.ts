@@ -1,8 +1,9 @@
 // Runs the events of a batch (contract.ts) in turn, each on the state that the last successful one
 // left.
 //
-//   next event ──► attempt in this thread (pool/attempts.ts) ──► outcome ──► the caller takes it ──► next event
-//        └───────► one job on a worker for all that are left (machine/in-turn.ts) ──► outcomes ──┘
+//   next event ──► attempt in this thread (pool/attempts.ts) ──► outcome ──► the caller takes it
+//        └───────► one job on a worker for all that are left ──► outcomes ───┘     │
+//                  (machine/in-turn.ts)                                            └──► next event
 //
 // An attempt runs an event within small limits. If it exceeds them, it is discarded, and a worker
 // runs the event. The batch ends early after BATCH.steps, after an event that creates or deletes

@@ -3,7 +3,8 @@
 //
 // The result's `frame` is one buffer of encoded arrays, called messages. Each but the third has its
 // length in front, in 4 bytes (machine/frame.ts):
-//   [state] · [local, reply, actions, data of comet.answer] · [copy…]      The frame is undefined if no handler ran and nothing changed.
+//   [state] · [local, reply, actions, data of comet.answer] · [copy…]
+// The frame is undefined if no handler ran and nothing changed.
 import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/model'
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'

@@ -1,7 +1,8 @@
 // `comet.rows`: a sorted collection that the sandbox's caller keeps, and that handlers read without
 // `await`.
 //
-//   handler ──► machine/rows.ts ──exchange──► [pool/row-channel.ts, from a worker] ──► the caller's `Rows`
+//   handler ──► machine/rows.ts ──exchange──► [pool/row-channel.ts, from a worker]
+//           ──► the caller's `Rows`
 //
 // A read blocks the handler until the caller's thread has answered. Writes need no answer, so they
 // travel with the next read, or with the handler's reply.

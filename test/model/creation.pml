@@ -1,7 +1,8 @@
 // Group creation: the groups are created automatically at most once.
 // The code: order/src/groups/creation.ts.
 //
-// Three nodes, of which two may be candidates. Messages are never removed, so they may be lost, repeated and reordered.
+// Three nodes, of which two may be candidates. Messages are never removed, so they may be lost,
+// repeated and reordered.
 // Left out: groups that an operator creates, and electorates that differ.
 #include "safeguards.h"
 
@@ -22,7 +23,8 @@ byte rounds, faults, creations
 byte owner[ROUNDS + 1]
 byte current[NODES]
 byte pledge[NODES]
-// Messages: the voters that have pledged to each round, those of them that may have forgotten, and the releases.
+// Messages: the voters that have pledged to each round, those of them that may have forgotten, and
+// the releases.
 byte pledged[ROUNDS + 1], doubtful[ROUNDS + 1]
 bool released[ROUNDS + 1]
 bool hasCreated[NODES], isForgetful[NODES]

@@ -1,8 +1,10 @@
-// Finding a group: a get that begins after a put was acknowledged never hears "not found", and no node's ignorance makes a second group.
-// The code: order/src/origin/router.ts, `#asked` in order/src/order.ts, and `#invited` in order/src/groups/local-groups.ts.
+// Finding a group: a get that begins after a put was acknowledged never hears "not found", and no
+// node's ignorance makes a second group. The code: order/src/origin/router.ts, `#asked` in
+// order/src/order.ts, and `#invited` in order/src/groups/local-groups.ts.
 //
-// The get may reach any node at any time, which covers every stale route, wrong placement and relay. The group moves between the nodes,
-// and disks are lost. Raft is taken as given: the latest leader has all that was committed, and no other gets a read confirmed.
+// The get may reach any node at any time, which covers every stale route, wrong placement and
+// relay. The group moves between the nodes, and disks are lost. Raft is taken as given: the latest
+// leader has all that was committed, and no other gets a read confirmed.
 // Left out: whether the leader is ever found, timeouts, and the receipts of retries.
 #include "safeguards.h"
 
@@ -37,7 +39,8 @@ active [NODES] proctype node() {
   // creation.pml shows that this happens once.
   :: d_step { groups == 0 -> create() }
 
-  // An invitation, which may be late; the log; a vote; an election; the end of a term; a dismissal or a lost disk.
+  // An invitation, which may be late; the log; a vote; an election; the end of a term; a dismissal
+  // or a lost disk.
   :: d_step { groups > 0 && !own.isMember -> own.isMember = true; if :: without(InvitedWithoutVote) -> create() :: else fi }
   :: d_step { own.isMember && latest != NOBODY -> own.hasObject = places[latest].hasObject }
   :: d_step { own.isMember && latest != NOBODY -> own.isVoter = true }

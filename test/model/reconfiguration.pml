@@ -1,14 +1,20 @@
-// Reconfiguration: how members are invited, added and dismissed within one recovery epoch. The code: order/src/groups/local-groups.ts and
-// reconfiguration.ts. A node that joins a group again does so as a new member, with a new id.
+// Reconfiguration: how members are invited, added and dismissed within one recovery epoch. The
+// code: order/src/groups/local-groups.ts and reconfiguration.ts. A node that joins a group again
+// does so as a new member, with a new id.
 //
 //   1. A member never acts after it has forgotten something.
-//   2. No dismissal purges a member that a committed configuration counts on, or that a later one will.
-//   3. The majority of an election shares a member with that of the last commit, and this member remembers the commit.
+//   2. No dismissal purges a member that a committed configuration counts on, or that a later one
+//      will.
+//   3. The majority of an election shares a member with that of the last commit, and this member
+//      remembers the commit.
 //
-// One node is followed through two memberships. Two other members, A and B, always vote and never forget. Raft is taken as given: a term has
-// one leader, which starts from the committed configuration or the one after it, and only the latest leader commits. Earlier leaders keep
-// acting on what they know. A message that was sent may arrive at any later time, repeatedly, or never.
-// Left out: the contents of logs, snapshots, and a folder that was rolled back by hand, which the node cannot notice.
+// One node is followed through two memberships. Two other members, A and B, always vote and never
+// forget. Raft is taken as given: a term has one leader, which starts from the committed
+// configuration or the one after it, and only the latest leader commits. Earlier leaders keep
+// acting on what they know. A message that was sent may arrive at any later time, repeatedly, or
+// never.
+// Left out: the contents of logs, snapshots, and a folder that was rolled back by hand, which the
+// node cannot notice.
 #include "safeguards.h"
 
 mtype = {
@@ -110,8 +116,8 @@ active [TERMS] proctype leader() {
        own.isCommitted = true; remembering = quorum; quorum = 0 }
   :: d_step { own.isCommitted && !isSettled -> own.members.outgoing = own.members.voters; own.isCommitted = false }
 
-  // For each member: it joins; it catches up; it is reported as gone; a lost member is dismissed when it reports again; a member without a
-  // vote is dismissed; it gets a vote.
+  // For each member: it joins; it catches up; it is reported as gone; a lost member is dismissed
+  // when it reports again; a member without a vote is dismissed; it gets a vote.
   reconfigure(1)
   reconfigure(2)
   :: d_step { isSettled && (own.members.voters & NODE_MEMBERS) -> own.members.voters = A | B; own.isCommitted = false }

@@ -1,13 +1,16 @@
-// Recovery epochs: an operator recovers a group, which begins a new epoch, while messages of the old epoch are in flight and its members may
-// return. The code: `recover` in order/src/order.ts, and order/src/groups/local-groups.ts.
+// Recovery epochs: an operator recovers a group, which begins a new epoch, while messages of the
+// old epoch are in flight and its members may return. The code: `recover` in order/src/order.ts,
+// and order/src/groups/local-groups.ts.
 //
 //   1. An epoch begins once, and not from an empty log if the status poll found one with entries.
 //   2. A member follows only the leaders of its own epoch, and only they can dismiss it.
 //   3. A node that is told of a later epoch gives up its membership in the earlier one.
 //
-// The leaders of each epoch that has begun may invite, fill and dismiss any node at any time; reconfiguration.pml has their rules. A message
-// may arrive late and repeatedly, but not after the node has restarted, because the connection ends with the process.
-// Left out: a majority of the old epoch that has not heard of the new one keeps serving. That is a risk of a recovery.
+// The leaders of each epoch that has begun may invite, fill and dismiss any node at any time;
+// reconfiguration.pml has their rules. A message may arrive late and repeatedly, but not after the
+// node has restarted, because the connection ends with the process.
+// Left out: a majority of the old epoch that has not heard of the new one keeps serving. That is a
+// risk of a recovery.
 #include "safeguards.h"
 
 mtype = {
@@ -33,7 +36,8 @@ byte drawn  // the epochs that operators have drawn, as a bit mask. They are ran
 
 inline purge() { own.is = NOTHING; own.epoch = 0; own.hasEntries = false }
 
-// A message of a leader arrives: an invitation, entries, a dismissal, or the news that the group serves.
+// A message of a leader arrives: an invitation, entries, a dismissal, or the news that the group
+// serves.
 inline receive(messageEpoch) {
   if :: own.is == MEMBER && messageEpoch > own.epoch && !without(LaterResigns) -> own.is = REMAINS :: else fi
   assert(own.is != MEMBER || own.epoch >= messageEpoch)

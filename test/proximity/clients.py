@@ -1,11 +1,13 @@
-# Starts a client of libtorrent for each line of input, and reports whom it dials. An empty line ends them all.
-# Each has its own process, because libtorrent shares the connection ids of UDP trackers within one.
+# Starts a client of libtorrent for each line of input, and reports whom it dials. An empty line
+# ends them all. Each has its own process, because libtorrent shares the connection ids of UDP
+# trackers within one.
 import json, os, signal, sys, time
 import libtorrent as lt
 
 
 def run(ip, magnet='', dht='', node=''):
-    # All regions share a link here, so local discovery would find everybody. What chooses and dials peers keeps its defaults.
+    # All regions share a link here, so local discovery would find everybody. What chooses and dials
+    # peers keeps its defaults.
     session = lt.session({
         'listen_interfaces': f'{ip}:6881', 'outgoing_interfaces': ip, 'enable_dht': bool(dht or node), 'dht_bootstrap_nodes': dht,
         'announce_to_all_tiers': True, 'announce_to_all_trackers': True,

@@ -1,9 +1,10 @@
 // Copies the heap that an object keeps for `comet.cached` (kept-heap.ts) into the interpreter's
 // memory before an event, and the changes back.
 //
-//   buffer ──all of it, unless the machine still has it──► memory ──► the event ──► it has used its cache: written blocks ──► buffer
-//                                                                           ├─────► it has not: buffer ──► written blocks
-//                                                                           └─────► it has failed: the buffer stays as it is
+//   before the event              all of the buffer ──► memory, unless the machine still has it
+//   after it has used its cache   the written blocks ──► the buffer
+//   after it has not              the buffer ──► the written blocks
+//   after it has failed           the buffer stays as it is
 //
 // So the cost of an event depends on what it writes, and not on the size of the cache, as long as
 // the same object runs again.

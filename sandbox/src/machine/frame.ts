@@ -1,10 +1,13 @@
 // Packs the input or output of a handler into one buffer, a frame, to pass it between the caller's
 // thread and a worker. A frame consists of messages, each an encoded array (../values/format.ts):
 //
-//   request     [state, node's id, node's address]   the object: often the same in the next
-//                                                    invocation
-//               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event
-//               [caller's coordinates, node's coordinates, seed]   read only if the handler asks for them
+//   request     [state, node's id, node's address]
+//                   the object: often the same in the next invocation
+//               [local, first argument, second argument, pure, caller's index, is local withheld?,
+//                key]
+//                   the event
+//               [caller's coordinates, node's coordinates, seed]
+//                   read only if the handler asks for them
 //   reply       [state]   empty if unchanged
 //               [local, reply, actions, data of comet.answer]
 //               [copy…]   the data that these refer to (journal.ts); empty if there is none

@@ -4,10 +4,10 @@
 // instead. In the table, "in a class" means in the code of a strict Halley class, and "copied"
 // means returned or sent.
 //
-//   the instance                                  in an object   in a class, copied   in a class, stored
-//   has private fields                            fails          fails                fails
-//   has a toJSON, or only accessors                              loses                loses
-//   has methods                                                                       loses
+//   the instance                      in an object   in a class, copied   in a class, stored
+//   has private fields                fails          fails                fails
+//   has a toJSON, or only accessors                  loses                loses
+//   has methods                                                           loses
 //
 // A reply may leave out private fields if it has public ones, since it is not stored. The other
 // losses keep all data, so they are warnings. They fail the event only in a workflow, and for the

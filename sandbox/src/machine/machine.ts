@@ -3,8 +3,10 @@
 // loaded, and often its state too (image.ts). A handler that awaits a host call is suspended as a
 // "chain" (chains.ts).
 //
-//   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
-//        └── with the state in it, if there is such an image ──┘
+//   restore image → read object → read event → handler (and its promises)
+//                 → collect → serialise → compare → reply
+//
+// If there is an image with the state in it, the object need not be read.
 //
 //   frame     the input or the output of a run, as encoded arrays ("messages", frame.ts). An
 //             event's input is the object, the event and the coordinates

@@ -6,7 +6,8 @@
 // worker runs it from the start.
 //
 //   attempt ──► reply
-//      └──────► took too much, or waits for its host ──► undefined: a worker runs it. Its code is not attempted for 1 s, then 2 s, … 64 s
+//      └──────► took too much, or waits for its host ──► undefined: a worker runs it. Its code is
+//                                                        not attempted for 1 s, then 2 s, … 64 s
 //
 // This backoff is for strangers' code, which no operator has deployed. For deployed code, measured
 // work chooses the thread (thread-choice.ts).

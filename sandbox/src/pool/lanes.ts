@@ -4,7 +4,7 @@
 //
 //   job ──► short lane (pool.ts), within SHORT_RUN ──► reply
 //    │            └── outgrown ──┐
-//    └── known to be long ───────┴──► long lane (long-pool.ts), within the code's own limits ──► reply
+//    └── known to be long ───────┴──► long lane (long-pool.ts), within the code's limits ──► reply
 //
 // Starting again is safe, because a run is a pure function of its request, and its counts do not
 // depend on its limits. Strangers' code uses only the short lane: its own limits keep it short.

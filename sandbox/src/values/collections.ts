@@ -2,7 +2,8 @@
 // neither. It makes two messages. The first is the original with an array in place of each Map and
 // Set. The second is a plan, by which ../guest/collections.js turns these arrays back:
 //
-//   plan := [key, 'Map' or 'Set' or null, the plan of that part, …]     for the parts that are collections, or contain some
+//   plan := [key, 'Map' or 'Set' or null, the plan of that part, …]
+//           for the parts that are collections, or contain some
 import { Cursor } from './cursor.ts'
 import { encodeItems } from './encode.ts'
 import { TAG } from './format.ts'

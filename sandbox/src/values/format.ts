@@ -3,8 +3,8 @@
 // bytecode instructions.
 //
 //   message  := VERSION count:leb (text of each property name)*  value
-//   value    := tag …        names are referred to by (index + 1) << 1, integer names by (number <<
-//                            1) | 1
+//   value    := tag …        names are referred to by (index + 1) << 1,
+//                            integer names by (number << 1) | 1
 //   text     := (length << 1 | wide):leb  then one byte (Latin-1) or two bytes (UTF-16) a unit
 //   date     := TAG.date number
 //

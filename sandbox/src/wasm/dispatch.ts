@@ -4,7 +4,8 @@
 // br_table that has as many targets as there are opcodes, fed by one byte loaded through the
 // program counter:
 //
-//     local.get pc ; i32.load8_u ; local.tee opcode ; i32.const 1 ; i32.sub ; br_table (243 targets)
+//     local.get pc ; i32.load8_u ; local.tee opcode ; i32.const 1 ; i32.sub ;
+//     br_table (243 targets)
 //
 // Counting there counts bytecode instructions exactly. The search requires exactly one such site in
 // the whole binary.

@@ -68,7 +68,8 @@ export const LAYOUT = {
   /** The index of `realloc`, which is not exported. */
   realloc: 775,
   /**
-   * The offset of the call that makes a string of an error's stack: the last `JS_NewString` in the function that prints "    at %s".
+   * The offset of the call that makes a string of an error's stack: the last `JS_NewString` in the
+   * function that prints "    at %s".
    */
   stackTextAt: 130_822,
   /** The module name of all imports, and the field of the memory. */

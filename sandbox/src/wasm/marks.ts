@@ -5,10 +5,9 @@
 // the linear memory too. The rewriter inserts code that marks what the interpreter stores. The host
 // marks its own writes (`markWritten`).
 //
-//     local.get 3   i32.const 1   i32.store 0          plain stores: both addresses start at local 3
+//     local.get 3   i32.const 1   i32.store 0    plain stores: both addresses start at local 3
 //     local.get 3   i32.const 2   i32.store 4
-//     mark (local 3)                                   one mark for both, before the next branch or
-//                                                      call
+//     mark (local 3)                             one mark for both, before the next branch or call
 //
 // So a mark may be missing after a trap, and then everything is restored (machine/image.ts). The
 // same holds if the table was written to. No code of the interpreter does that, but a bug in it

@@ -2,7 +2,8 @@
 // itself. It inserts counters ("probes") and hooks:
 //
 //   dispatch site             spends one bytecode instruction                   dispatch.ts
-//   function entries, loops   spend native steps, where a bound needs it        placement.ts, coverage.ts
+//   function entries, loops   spend native steps, where a bound needs it        placement.ts,
+//                                                                               coverage.ts
 //   memory.copy, .fill        spend a step, and one more for every 64 bytes     probes.ts
 //   stack pointer writes      note the lowest, trap below a limit               stack-pointer.ts
 //   malloc, realloc calls     note how far up the heap reaches                  appended.ts

@@ -1,4 +1,5 @@
-# Runs DHT nodes of libtorrent for machines.ts, which describes the commands. Their rate limits are libtorrent's defaults.
+# Runs DHT nodes of libtorrent for machines.ts, which describes the commands. Their rate limits are
+# libtorrent's defaults.
 import json, sys, tempfile, time
 import libtorrent as lt
 

@@ -1,10 +1,10 @@
 // Decides where the swarms are kept, and who chooses a client's peers. That depends on the tracker
 // object, which may be deployed at any time:
 //
-//   tracker object           the trackers' swarms are in   the DHT's are in        peers are chosen by
-//   none                     a table (table/)              objects (swarm/)        their store
-//   one that only chooses    the same                      the same                the object, at this gateway (choice/)
-//   one that keeps peers     its objects (swarm/)          its objects             each swarm's object
+//   tracker object   the trackers' swarms   the DHT's swarms   peers are chosen by
+//   none             a table (table/)       objects (swarm/)   their store
+//   only chooses     the same               the same           it, at this gateway (choice/)
+//   keeps peers      its objects (swarm/)   its objects        each swarm's object
 
 import { steadyMs } from '@halley/clock'
 import { LruMap, TRACKER_PREFIX } from '@halley/model'

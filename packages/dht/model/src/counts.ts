@@ -2,7 +2,7 @@
 // help text for each name. Only names in the table can be counted, and all of them are reported,
 // even while they are 0.
 //
-//   export const REPLICATION_COUNTS = { handedOver: 'requests handed to other nodes to coordinate', … }
+//   export const REPLICATION_COUNTS = { handedOver: 'requests handed to other nodes', … }
 //   const counts = new Counts(REPLICATION_COUNTS)
 //   counts.add('handedOver')
 

@@ -4,8 +4,10 @@
 //
 // Code in the sandbox has two functions for them, which sandbox/src/guest/workflows/calls.js calls:
 //
-//   comet[Symbol.for('halley.request')]({ ...RequestOptions, key, context })    sends it; onAnswer gets one or more `RequestAnswer`s
-//   comet[Symbol.for('halley.abort')](context)                                  closes it; onAnswer gets nothing more. Without a context: all
+//   comet[Symbol.for('halley.request')]({ ...RequestOptions, key, context })
+//       Sends it. onAnswer gets one or more `RequestAnswer`s.
+//   comet[Symbol.for('halley.abort')](context)
+//       Closes it, and onAnswer gets nothing more. Without a context, closes all requests.
 import { ModelError } from './errors.ts'
 import type { SendError } from './mail.ts'
 import { isPlainObject } from './values/value.ts'

@@ -4,7 +4,8 @@
 // message is for people and may change. `details` has the values behind the message, so that no
 // program has to parse it.
 //
-//     throw new NetworkError('FRAME_TOO_LARGE', 'peer announced 5000000 bytes, the limit is 1048576', { announced, limit })
+//     const message = 'peer announced 5000000 bytes, the limit is 1048576'
+//     throw new NetworkError('FRAME_TOO_LARGE', message, { announced, limit })
 import { CodedError } from '@halley/model'
 
 /** docs/reference/errors.md is generated from this table. */

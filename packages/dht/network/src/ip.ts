@@ -5,7 +5,8 @@
 // can write that header too, so an entry (a hop) is trusted only if it comes from a proxy that the
 // operator has listed. The hops are therefore read from the right:
 //
-//   X-Forwarded-For: 192.0.2.66, 203.0.113.9, 10.0.0.2     from 10.0.0.1, with 10.0.0.0/8 listed  ─►  203.0.113.9
+//   X-Forwarded-For: 192.0.2.66, 203.0.113.9, 10.0.0.2
+//   from 10.0.0.1, with 10.0.0.0/8 listed  ─►  the client is 203.0.113.9
 import type { IncomingHttpHeaders } from 'node:http'
 import { BlockList, isIP } from 'node:net'
 import ipaddr from 'ipaddr.js'

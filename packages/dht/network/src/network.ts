@@ -7,8 +7,8 @@
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial, and
 //                between IPv4 and IPv6
-//     peers/     presence: who is connected, and redials lost peers · directory: their addresses ·
-//                idle: closes unused connections
+//     peers/     presence: who is connected, and redials lost peers
+//                directory: their addresses · idle: closes unused connections
 //     overlay/   finds the nodes nearest to a key
 //     datagrams/ lookups by UDP, which need no connection
 

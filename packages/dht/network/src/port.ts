@@ -6,10 +6,10 @@
 // purpose. It sends frames of bytes to nodes, finds the nodes nearest to a key, and tells which
 // nodes are connected. Requests, deadlines and retries belong to the packages above.
 //
-//     const network = await createLibp2pNetwork({ privateKey, listen: ['/ip4/0.0.0.0/tcp/0'], events })
+//     const listen = ['/ip4/0.0.0.0/tcp/0']
+//     const network = await createLibp2pNetwork({ privateKey, listen, events })
 //     const [nearest] = await network.closest('greeting', 3)
-//     network.send(nearest, frame)          // returns at once; the answer arrives in
-//                                           events.onFrame
+//     network.send(nearest, frame)    // returns at once; the answer arrives in events.onFrame
 import type { ClosestOptions } from '@halley/membership'
 import type { Neighbour, QuorumSettings } from '@halley/model'
 import type { MismatchKind, MismatchText } from './cluster/greeting.ts'

@@ -5,7 +5,7 @@
 //     const a = hub.createNode({ id: 'a', events })
 //     hub.partition([['a', 'b'], ['c']])      // no frames pass between the groups until heal()
 //     hub.kill('c')                           // like SIGKILL: the node is silent, and its peers
-//                                             see the connection break
+//                                             // see the connection break
 //
 // It keeps the guarantees of that interface: frames arrive in order and never during `send`, the
 // limits hold, and `closest` is exact. It does not imitate latency, loss or reordering; the

@@ -7,7 +7,9 @@
 // steps as if it were alone, except that its handler's outcome is ready:
 //
 //   the job     [ A  B  C ]
-//   the gate    A: outcome ──► commit    B: read ──► budgets ──► outcome ──► commit    C: read ──► …
+//   the gate    A: outcome ──► commit
+//               B: read ──► budgets ──► outcome ──► commit
+//               C: read ──► …
 //
 // So a batch decides nothing. Its one rule is that a turn may use its outcome only if the object is
 // what the sandbox assumed: every earlier change of the batch was written, and nothing else was. If

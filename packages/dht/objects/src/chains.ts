@@ -4,8 +4,8 @@
 //
 //   deciding ──wait──► [permitting] ──► calling ──every call answered──► resume ──► deciding ──► …
 //                        │
-//                        └── chainMs after the first call, open calls are rejected with TIMEOUT, and the handler continues.
-//                            If it calls again, the turn fails.
+//                        └── chainMs after the first call, open calls are rejected with TIMEOUT,
+//                            and the handler continues. If it calls again, the turn fails.
 //
 // Calls that the rules (calls.ts) or the object's budget forbid are rejected here. The others are
 // emitted as effects. The budgets count calls in operations (`costOf`). Code is `privileged` if an

@@ -2,7 +2,8 @@
 // as a get, a put or a tick, is called a turn. This file moves each turn from phase to phase
 // (turn.ts defines them), and leaves the work of a phase to a part in turns/.
 //
-//   arrive ──► reading ──► waiting ──► [refreshing] ──► deciding ──► [permitting] ──► committing or sharing ──► end
+//   arrive ──► reading ──► waiting ──► [refreshing] ──► deciding
+//          ──► [permitting] ──► committing or sharing ──► end
 //
 //   arrive       The node accepts or refuses the event (turns/arrivals.ts).
 //   reading      A quorum returns the object. A get that needs no handler ends here.

@@ -4,7 +4,9 @@
 // state before its call. A method that is being read cannot read further, so no cycle of waiting
 // instances can form.
 //
-//   deciding ──wait──► calling ──every read is answered, or one is not──► returning ──it has the gate again──► deciding
+//   deciding  ──wait───────────────────────────────────► calling
+//   calling   ──every read is answered, or one is not──► returning
+//   returning ──it has the gate again──────────────────► deciding
 //
 // What the other method throws rejects the reader's promise. An outage fails the reader's event, as
 // does waiting for `chainMs` in all. A turn is one execution of an event (turn.ts), and the diagram

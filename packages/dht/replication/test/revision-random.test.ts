@@ -6,8 +6,7 @@
 //                           it was superseded.
 //   in the end              Databases that heard of the same events hold the same.
 //   if none is away for     No superseded version comes back, and the order of the exchanges does
-//                           not matter: all is as if nothing had been
-//   longer than the grace   pruned.
+//   longer than the grace   not matter: all is as if nothing had been pruned.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Dot, encodeValue, type ObjectRecord, sameRecord } from '@halley/model'

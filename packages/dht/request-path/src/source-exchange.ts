@@ -2,8 +2,8 @@
 // with every write. A source that this node has stored is sent as its hash. A receiver that lacks
 // it holds the message back, and fetches the source from the sender:
 //
-//   ── write, with the hash ──►      the receiver's cores get the whole record, so what they acknowledge includes the code
-//   ◄── fetch ──
+//   ── write, with the hash ──►      the receiver's cores get the whole record, so what they
+//   ◄── fetch ──                     acknowledge includes the code
 //   ── source ──►
 //   ◄── stored ──
 //

@@ -3,10 +3,8 @@
 //
 //   const disk = createMemoryDisk()
 //   const storage = createMemoryStorage({ disk })
-//   storage.faults.failCommit(2)                 // the second commit from now fails, as on a full
-//                                                disk
-//   storage.faults.holdSyncs()                   // commits wait: nothing is durable or
-//                                                acknowledged
+//   storage.faults.failCommit(2)                 // the second commit from now fails: a full disk
+//   storage.faults.holdSyncs()                   // commits wait, neither durable nor acknowledged
 //   storage.crash()                              // a power cut: what was not acknowledged is lost
 //   const again = createMemoryStorage({ disk })  // the same node after a restart
 import { SortedMap, sha256 } from '@halley/model'

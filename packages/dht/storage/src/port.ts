@@ -5,10 +5,9 @@
 //   const storage = await openLmdbStorage({ folder: '/var/lib/halley', nodeId })
 //   await storage.write([
 //     { space: 'record', key, value: encodedRecord },
-//     { space: 'hint', key: hintKey, value: null }          // null removes
-//   ])                                                       // both changes are durable now, or
-//                                                            none
-//   storage.read('record', key)                              // synchronous
+//     { space: 'hint', key: hintKey, value: null }   // null removes
+//   ])                                               // both changes are durable now, or none
+//   storage.read('record', key)                      // synchronous
 //
 // Reads are synchronous, because the database file is mapped into memory and a promise would cost
 // more than the read. A read sees only what is durable: a write becomes visible when it is

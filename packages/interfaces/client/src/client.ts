@@ -1,7 +1,8 @@
 // The Halley client for web pages and other programs. It offers the methods of a node over a
 // connection to a gateway.
 //
-//   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
+//   const nodes = ['https://node1.example', 'https://node2.example']
+//   const client = createClient({ nodes, token })
 //   await client.update('visits', (count = 0) => count + 1)
 //   await client.object<Seats>('seats', 'concert-7').book(12)
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'

@@ -7,7 +7,7 @@
 //                                                  fast-path.ts      a repeated simple request
 //                                                  socket-session.ts a message on a WebSocket
 //   access/         admit.ts decides whether the request may run: stopping, Host and Origin, token,
-//                   right limited.ts refuses it if it is too large to parse, and visits.ts keeps a
+//                   right. limited.ts refuses it if it is too large to parse, and visits.ts keeps a
 //                   visitor to its share of the CPU
 //   routes/         check the Call (parsing/), ask the node, and return an Answer or throw
 //                   (errors/)

@@ -1,9 +1,10 @@
 // Advances simulated time while a test awaits something: an answer, or the end of a duration. Time
 // stops while handlers run in the real sandbox, so that the speed of the machine changes nothing.
 //
-//   the test sends requests ──► handlers run ──► time passes until an answer, another handler, or the end of a wait
-//            ▲                                                            │
-//            └───────── the test continues with the result ◄──────────────┘
+//   the test sends requests ──► handlers run ──► time passes until an answer, another handler,
+//            ▲                                   or the end of a wait
+//            │                                                  │
+//            └──────── the test continues with the result ◄─────┘
 import { hasSideEffects } from '@halley/objects'
 import type { Handle, Simulation } from '@halley/simulator'
 

@@ -5,8 +5,8 @@
 // and names the property:
 //
 //   interface Todo { title: string; links: { home?: URL } }
-//   await node.put('todo', { value: todo })      // 'Todo' is not assignable to
-//                                                'Unstorable<"links.home">'
+//   await node.put('todo', { value: todo })
+//   // 'Todo' is not assignable to 'Unstorable<"links.home">'
 
 /**
  * `T` if all of it can be stored; otherwise `Unstorable`, which no value satisfies. If a function

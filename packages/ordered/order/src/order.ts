@@ -2,9 +2,10 @@
 // dispatches messages to them. A key's hash chooses one of a fixed number of groups. Each group is
 // a Raft log, whose leader runs the handlers and logs their outcomes.
 //
-//   a client's request ──► origin/router ──► groups/local-groups ──► objects/service ──► the objects core
-//                          origin/watchers           │                     │
-//                          origin/status-poll   groups/reconfiguration ──► raft/ ──► disk/journal
+//   a client's request
+//     └──► origin/router ──► groups/local-groups ──► objects/service ──► the objects core
+//          origin/watchers           │                     │
+//          origin/status-poll   groups/reconfiguration ──► raft/ ──► disk/journal
 //
 // A service also delivers the messages and webhooks of its objects (outbox/), and keeps the indexes
 // of their classes (indexes/).
@@ -23,7 +24,8 @@
 //              those of `--allow-export` on an open network
 //   witnesses  the members on a group's preference list, whose word decides whether an untrusted
 //              node may speak for it (groups/witnesses.ts)
-//   allowances a node's resource limits. Nodes exchange them, so that a leader can hand over to a member that allows more
+//   allowances a node's resource limits. Nodes exchange them, so that a leader can hand over to a
+//              member that allows more
 //   stray      a member that hears from no leader, and names itself in a `find`
 
 import {

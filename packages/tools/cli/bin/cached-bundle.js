@@ -5,9 +5,10 @@
 // of CPU at each start, and 19 MB of memory for as long as the node runs
 // (docs/operate/resources.md). The bundle has few files:
 //
-//   node_modules/.cache/halley/program/<digest of the sources>/main.mjs      the program; lazy imports are in files of their own
-//                                                              short.mjs     the commands that only ask a node
-//                                                              worker.mjs    a thread of the sandbox
+//   node_modules/.cache/halley/program/<digest of the sources>/
+//     main.mjs      the program; lazy imports are in files of their own
+//     short.mjs     the commands that only ask a node
+//     worker.mjs    a thread of the sandbox
 //
 // This is plain JavaScript, so that Node need not load its TypeScript compiler at each start.
 

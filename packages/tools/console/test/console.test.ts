@@ -1,6 +1,7 @@
 // The console in a browser, used as people use it, against three real nodes.
 //
-//   SCREENSHOTS=docs/images node --test packages/tools/console/test/console.test.ts      renews the picture of docs/operate/operating.md
+// To renew the picture of docs/operate/operating.md:
+//   SCREENSHOTS=docs/images node --test packages/tools/console/test/console.test.ts
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

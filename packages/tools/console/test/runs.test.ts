@@ -1,7 +1,8 @@
 // Runs of workflows in a browser: the console operates them, and an application's page follows one
 // with the client.
 //
-//   SCREENSHOTS=docs/images node --test packages/tools/console/test/runs.test.ts      renews the picture of docs/build/runs.md
+// To renew the picture of docs/build/runs.md:
+//   SCREENSHOTS=docs/images node --test packages/tools/console/test/runs.test.ts
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

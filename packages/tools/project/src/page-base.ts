@@ -1,8 +1,8 @@
 // Finds the base path that a page was built for. A bundler puts it into the links, but not into the
 // output folder:
 //
-//   index.html loads /game/assets/index.js, and the folder has assets/index.js   ──►   the base is game/
-//   it loads nothing, links to /game/rules/, and the folder has rules/index.html  ──►   the same
+//   index.html loads /game/assets/index.js, and the folder has assets/index.js    ──► base game/
+//   it loads nothing, links to /game/rules/, and the folder has rules/index.html  ──► the same
 import { unescape as percentDecode } from 'node:querystring'
 
 /** Whether the page has a file, by its path without the first slash. */

@@ -3,7 +3,8 @@
 // (packages/ordered/aso/src/guest/privates.js), which no caller can send:
 //
 //   stored      { name: 'Ann', '#role': 'guest' }
-//   hidden      { name: 'Ann', '#role': undefined, [Symbol.for('#role')]: 'guest' }       only `name` is enumerable
+//   hidden      { name: 'Ann', '#role': undefined, [Symbol.for('#role')]: 'guest' }
+//               Only `name` is enumerable.
 //
 // The empty property keeps the field's position, so a call that only reads leaves the same bytes.
 // The host allows few instructions here, so only built-in functions walk through the public fields.

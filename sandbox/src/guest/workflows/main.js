@@ -2,9 +2,12 @@
 // function, and each run is one such object. A workflow's bundle calls `define`, and exports the
 // handlers that it returns (packages/ordered/aso/src/workflows/compile.ts).
 //
-//   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js   what is stored: formats.d.ts
-//   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   cancellation    declared-rules.js and cleanups.js, or ../old-data        what they share: policy.js
+//   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js
+//                   What is stored: formats.d.ts
+//   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js
+//                   What is in the heap: execution.js
+//   cancellation    declared-rules.js and cleanups.js, or ../old-data
+//                   What they share: policy.js
 //
 // An entry is one input in the run's journal. The heap is the interpreter's memory, with the
 // suspended function; the node caches it between events. `rules` is the run's revision of the

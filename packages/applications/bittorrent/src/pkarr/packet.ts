@@ -2,7 +2,9 @@
 // and stores them as mutable items of BEP 44 (../items/item.ts), whose sequence number is the
 // timestamp:
 //
-//   signature (64 bytes) · timestamp in microseconds (8 bytes, big-endian) · DNS packet (at most 1,000 bytes)
+//   signature    64 bytes
+//   timestamp    8 bytes, big-endian, in microseconds
+//   DNS packet   at most 1,000 bytes
 
 import { encode } from '@halley/mainline'
 import dns from 'dns-packet'

@@ -1,7 +1,7 @@
 // One shard of a shared list (shared-list.ts): entries of a fixed width in one buffer, sorted by
 // name.
 //
-//   name │ time of the change in milliseconds (6 bytes) │ the second until which the name is listed (4 bytes)
+//   name │ time of the change in ms (6 bytes) │ the second until which it is listed (4 bytes)
 //
 // A removed name keeps its entry, with 0 as its last second. Of two entries for a name, the later
 // one wins.

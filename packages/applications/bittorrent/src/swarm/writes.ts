@@ -2,10 +2,13 @@
 // announcements are collected into batches, and each batch is written with one put. A popular swarm
 // therefore costs at most ten puts per second, however many peers announce themselves.
 //
-//   add ─► batch ─(100 ms after the last put, or 250 announcements)─► ready ─(at most 16 at once)─► put ─► the announcements resolve
-//            ▲ │                                                                                     │
-//   its turn │ ▼ no client waits for the object                                                      │
-//          deferred ◄─────────────────────── the DHT's announcements, in an outage ──────────────────┘
+//   add ──► batch ──► ready ──► put ──► the announcements resolve
+//            ▲ │                 │ the DHT's announcements, in an outage
+//   its turn │ ▼ nobody waits    │
+//          deferred ◄────────────┘
+//
+// A batch is ready 100 ms after the last put, or with 250 announcements. At most 16 puts run at
+// once. A batch is deferred if no client waits for the object.
 //
 // Deferred objects take turns at CALM_RATE. An announcement that a client waits for ends its
 // object's deferral.

@@ -8,16 +8,17 @@
 // A row of `Peers`, with the offsets in bytes. Only the key and the value are replicated. `ours`
 // says whether this gateway's log keeps the row:
 //
-//   0           20     21        39   45      46        66        70       74     76         80
-//   │ info-hash │ kind │ address │ at │ flags │ peer id │ gateway │ expiry │ ours │ PREVIOUS │ NEXT │
-//   └─────────── key ────────────┴──────────────── value ──────────────────┴──────── local ─────────┘
+//   key     0 info-hash · 20 kind · 21 address
+//   value   39 at · 45 flags · 46 peer id · 66 gateway · 70 expiry
+//   local   74 ours · 76 PREVIOUS · 80 NEXT
 //
 // A row of `SwarmIndex`, with the offsets in words. It has ten lists: the leechers and the seeds of
 // each kind of peer, and the spares.
 //
-//   0           5      9      13         17               21               25      26         27       28
-//   │ info-hash │ IPv4 │ IPv6 │ browsers │ spares of IPv4 │ spares of IPv6 │ SEEDS │ LEECHERS │ PUBLIC │ COMPLETED │
-//               └ leechers: head, length · seeds: head, length
+//   key      0 info-hash
+//   lists    5 IPv4 · 9 IPv6 · 13 browsers · 17 spares of IPv4 · 21 spares of IPv6
+//            Each has four words: the head and length of its leechers, and then of its seeds.
+//   counts   25 SEEDS · 26 LEECHERS · 27 PUBLIC · 28 COMPLETED
 //
 // A list has one peer of each address or IPv6 /64: the one that announced itself last. The others
 // are in the lists of spares, which come last in an answer (../address-limit.ts).
@@ -25,7 +26,8 @@
 // A list is circular and doubly linked, through PREVIOUS and NEXT in the rows of its peers. Its
 // head is the peer to offer next:
 //
-//   head ──▶ A ⇄ B ⇄ C ⇄ (A)       after `take` has offered two peers:       head ──▶ C ⇄ A ⇄ B ⇄ (C)
+//   head ──▶ A ⇄ B ⇄ C ⇄ (A)
+//   head ──▶ C ⇄ A ⇄ B ⇄ (C)    after `take` has offered two peers
 import type { Family } from '@halley/mainline'
 import type { Supply } from '../dual-stack.ts'
 import { copy, Rows } from '../ledger/rows.ts'

@@ -10,7 +10,8 @@
 // When they read each other's logs, the one with the higher gateway number takes the overlap back.
 // Until then, the overlap is the account's excess, which readers subtract:
 //
-//   gateway 1 credits 100 → 300     gateway 2 credits 100 → 250     overlap: 150, which gateway 2 takes back
+//   gateway 1 credits 100 → 300
+//   gateway 2 credits 100 → 250     the overlap is 150, which gateway 2 takes back
 import { hash } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import type { Ledger } from '../ledger/ledger.ts'

@@ -251,7 +251,8 @@ function peerOf(packet: Buffer, { ip }: Endpoint): Endpoint {
 /**
  * Parses an announcement. Its byte offsets are (BEP 15):
  *
- *   0 connection id · 8 action · 12 transaction · 16 info-hash · 36 peer id · 56 downloaded · 64 left · 72 uploaded · 80 event ·
+ *   0 connection id · 8 action · 12 transaction · 16 info-hash · 36 peer id ·
+ *   56 downloaded · 64 left · 72 uploaded · 80 event ·
  *   84 address · 88 key · 92 peers wanted · 96 port · 98 options (BEP 41)
  */
 function requestOf(packet: Buffer, { ip }: Endpoint): AnnounceRequest {

@@ -1,7 +1,8 @@
 // Finds what a tracker's URL asks for, and the user's key in it. Torrents keep the URLs that they
 // were made with, so the spellings of other trackers are understood:
 //
-//   /announce    /KEY/announce    /announce/KEY    /announce.php?passkey=KEY    /tracker.php/KEY/announce    udp://host/KEY
+//   /announce        /announce/KEY                /tracker.php/KEY/announce
+//   /KEY/announce    /announce.php?passkey=KEY    udp://host/KEY
 //
 // Any other path is an announcement if its query is one, because opentracker also takes `/` and
 // `/a`.

@@ -1,10 +1,13 @@
 // The rendezvous HTTP front end. Anybody can send to a name, and the packet reaches whoever listens
 // to it, wherever they currently are.
 //
-//   Triggers   sends to names and listens to them; each name is an object    Inbox       the name at which this machine gets its answers
-//   Webhooks   passes HTTP requests on; listeners `confirm` each delivery    Links       direct UDP paths, which bypass the name's object
-//   Ports      the caller's side of UDP                                      Datagrams   the listener's side of UDP
-//   Relays     forward for links whose ends cannot reach each other
+//   Triggers    sends to names and listens to them; each name is an object
+//   Inbox       the name at which this machine gets its answers
+//   Webhooks    passes HTTP requests on; listeners `confirm` each delivery
+//   Links       direct UDP paths, which bypass the name's object
+//   Ports       the caller's side of UDP
+//   Datagrams   the listener's side of UDP
+//   Relays      forward for links whose ends cannot reach each other
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'

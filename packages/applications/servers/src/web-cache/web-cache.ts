@@ -2,11 +2,12 @@
 // response reaches the client as it arrives, and a copy is kept if its header fields allow that
 // (policy.ts).
 //
-//   request ──► not a plain GET or HEAD ─────────────────────────────────────────────────────────► the site
-//      └──► a fresh copy in memory ──► answered
-//      └──► lately uncacheable ──────────────────────────────────────────────────────────────────► the site
-//      └──► another client is fetching it ──► waits for that ──► a copy, or ─────────────────────► the site
-//      └──► looks in the network ──► takes the lease, or waits for its holder ──► a copy, or ────► the site
+//   not a plain GET or HEAD         the request goes to the site
+//   a fresh copy is in memory       it is answered with that
+//   lately uncacheable              it goes to the site
+//   another client is fetching it   it waits for that, and then gets a copy or goes to the site
+//   otherwise                       it looks in the network, takes the lease or waits for its
+//                                   holder, and then gets a copy or goes to the site
 //
 // Several proxies serve one site. `Pages` has this proxy's copies in memory (`remembered`), and
 // those that all share in Halley (`find`). The lease on a path lets one proxy fetch it for all.

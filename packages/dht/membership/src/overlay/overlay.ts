@@ -6,7 +6,9 @@
 // (roster.ts). It is exact if this node knows every node in a region of the key space around the
 // key (regions.ts):
 //
-//     closest('greeting', 3) → position 6a…; region 6 (4 bits), known for 20 s, 9 nodes inside → answer from the roster
+//     closest('greeting', 3) → position 6a…
+//                            → region 6 (4 bits), known for 20 s, 9 nodes inside
+//                            → answer from the roster
 //
 //   - Unknown region: the caller waits for a lookup. The nodes that answer it enter the roster, and
 //     the region becomes known.

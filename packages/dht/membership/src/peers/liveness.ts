@@ -3,7 +3,8 @@
 // connection breaks, counts as down. Any message from it makes it count as up again at once.
 //
 //   up ──► silent, or disconnected ──► down ──► probed after 0.25 s ──► heard ──► up
-//                                       │         ▲ again after 0.5 s, 1 s … 30 s, if it was missed meanwhile
+//                                       │         ▲ again after 0.5 s, 1 s … 30 s,
+//                                       │         │ if it was missed meanwhile
 //                                       ▼         │
 //                                    dormant ─────┘ as soon as it is missed
 //

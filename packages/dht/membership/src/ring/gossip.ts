@@ -2,9 +2,9 @@
 // second, a node compares its members with those of one other node, and each gives the other what
 // it lacks.
 //
-//   A ── gossip: 64 hashes ──────────────────► B
-//   A ◄─ gossiped: B's 64 hashes, and B's members of the groups that differ ── B     (usually none)
-//   A ── members: A's members of the groups that still differ ────────────────► B     (usually not sent)
+//   A ── gossip ────► B   A's 64 hashes
+//   A ◄─ gossiped ─── B   B's 64 hashes, and its members of the groups that differ (usually none)
+//   A ── members ───► B   A's members of the groups that still differ (usually not sent)
 //
 // The members are divided into 64 groups, each with a hash (members.ts). With n members, news
 // reaches all of them in O(log n) rounds. Each round draws its partner: usually a member that is

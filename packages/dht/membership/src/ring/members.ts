@@ -4,8 +4,8 @@
 //
 // Two nodes find out where they differ by comparing 64 hashes, one for each group of members:
 //
-//   groups     0     1     2    …   63          SHA-256(id) decides to which group a member belongs
-//   digest   a3…   00…   7f…        b1…         8 bytes each: the XOR of the hashes of the group's records
+//   groups   0     1     2    …   63    SHA-256(id) decides to which group a member belongs
+//   digest   a3…   00…   7f…      b1…   8 bytes each: the XOR of the hashes of the group's records
 import {
   compareMembers,
   GOSSIP_DIGEST_BYTES,

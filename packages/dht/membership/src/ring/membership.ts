@@ -2,7 +2,8 @@
 // explicitly, and each knows all members; ring.ts assigns keys to them. This state machine joins,
 // learns of other members by gossip, stores their records, and leaves (departure.ts).
 //
-//   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is rebuilt ──► `moved`
+//   started ──► own record durable ──► gossip
+//   members change ──► stored, and the ring is rebuilt ──► `moved`
 //
 // A node announces nothing about itself that a crash could still lose. So it neither sends nor
 // answers gossip until its own record is durable.

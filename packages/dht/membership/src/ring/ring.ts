@@ -2,7 +2,9 @@
 // positions of keys fall into Q equal partitions, and each partition has a preference list of
 // distinct nodes.
 //
-//   key ──SHA-256──► position 6a3f… ──first log2(Q) bits──► partition 0x6a3 ──lowest bids──► [C, A, F, …]
+//   key         ──SHA-256─────────────► position 6a3f…
+//   position    ──first log2(Q) bits──► partition 0x6a3
+//   partition   ──lowest bids─────────► [C, A, F, …]
 //
 // Each member makes a bid for each partition (tokens.ts). So the list depends only on which members
 // have joined. Two nodes that know the same members have the same ring, and there is no table to

@@ -2,7 +2,9 @@
 // decoding them. Recording a write (changes.ts) then takes time for the changed entries only, and
 // the bookkeeping of the others is copied back as it is:
 //
-//   before, after, bookkeeping ──excerpt──► the touched entries ──record──► their new bookkeeping ──restore──► that of the whole state
+//   before, after, bookkeeping ──excerpt──► the touched entries
+//   the touched entries        ──record───► their new bookkeeping
+//   their new bookkeeping      ──restore──► that of the whole state
 //
 // This is only a shortcut: the result has the same bytes as if everything had been decoded.
 import { CBOR_TAG, headOf, MAJOR, readHead } from '../values/cbor.ts'

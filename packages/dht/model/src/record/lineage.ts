@@ -9,8 +9,12 @@
 //   3. A version that only repeats another one with new timers also goes when that one has been
 //      changed in any way.
 //
-//   one side ticks:  {a:2} [a2, continues a1]          the other deletes:  {a:1, b:1} [b1: tombstone]
-//   The second record knows a1, and has no version that continues it. So a1 was superseded, and a2 goes:  {a:2, b:1} [b1: tombstone]
+//   one side ticks      {a:2} [a2, continues a1]
+//   the other deletes   {a:1, b:1} [b1: tombstone]
+//   merged              {a:2, b:1} [b1: tombstone]
+//
+// The second record knows a1, and has no version that continues it. So a1 was superseded, and a2
+// goes.
 //
 // No tick is lost when its version goes. The version that stays has not seen it, so its timer is
 // still due.

@@ -1,13 +1,13 @@
 // The rules for concurrent versions of an object (docs/build/objects/concurrent.md). Each part
 // merges by itself, and a side that has changed it beats a side that has not (history.ts).
 //
-//   part       one side has changed it           both have
-//   ─────────  ────────────────────────────────  ──────────────────────────────────────────────────────
-//   state      the versions count as one         crdt types and onMerge, or else siblings
-//   code       the other side is upgraded        the owner's latest deploy, or else siblings
-//   lifetime   the other side takes it           the longest, also if both have changed the state
-//   quorum     the other side takes it           that of the last version
-//   a timer    the other side takes it           `mergeTimers`
+//   part       one side has changed it     both have
+//   ─────────  ──────────────────────────  ────────────────────────────────────────────────
+//   state      the versions count as one   crdt types and onMerge, or else siblings
+//   code       the other side is upgraded  the owner's latest deploy, or else siblings
+//   lifetime   the other side takes it     the longest, also if both have changed the state
+//   quorum     the other side takes it     that of the last version
+//   a timer    the other side takes it     `mergeTimers`
 //
 // The run of a timer goes where its state goes, so a one-shot timer runs again for a write that it
 // has not seen. onMerge has the last word on timers and the lifetime

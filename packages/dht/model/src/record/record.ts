@@ -15,8 +15,10 @@
 // commutative and idempotent, so replicas may receive them in any order and any number of times.
 // For example, with the vector in braces and the siblings in brackets:
 //
-//   {a:1} [a1]  +  {a:2} [a2]       =  {a:2} [a2]              The second record knows a1 as superseded.
-//   {a:2} [a2]  +  {a:1, b:1} [b1]  =  {a:2, b:1} [a2, b1]     Neither knows the other's version, so both stay.
+//   {a:1} [a1]  +  {a:2} [a2]       =  {a:2} [a2]
+//       The second record knows a1 as superseded.
+//   {a:2} [a2]  +  {a:1, b:1} [b1]  =  {a:2, b:1} [a2, b1]
+//       Neither knows the other's version, so both stay.
 //
 // A "derived" version is one that no client has asked for, such as that of a tick. It must not undo
 // a client's concurrent write, so lineage.ts has further rules that remove it. Which merge removes

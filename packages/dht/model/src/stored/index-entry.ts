@@ -3,11 +3,13 @@
 // part of the key space without reading the records.
 //
 //   stored key     n (1 byte) · first 8 bytes of the position · the bytes of the object's key
-//   stored value   digest (8 bytes) · epoch (4 bytes) · when the last version was deleted or
-//                  expires, in seconds (4 bytes), or 0 · 1 if versions wait for the object's
-//                  onMerge, 2 if nothing merges them (1 byte) · for each owner: its hash (8 bytes),
-//                  and the bytes it holds (4 bytes) · `shrinkAt` (8 bytes) and 0 (4 bytes), unless
-//                  it equals the time of the deletion or expiry
+//   stored value   digest (8 bytes)
+//                  epoch (4 bytes)
+//                  when the last version was deleted or expires, in seconds (4 bytes), or 0
+//                  1 if versions wait for the object's onMerge, 2 if nothing merges them (1 byte)
+//                  for each owner: its hash (8 bytes), and the bytes it holds (4 bytes)
+//                  `shrinkAt` (8 bytes) and 0 (4 bytes), unless it equals the time of the deletion
+//                  or expiry
 //
 // `n`, the object's number of replicas, comes first. Objects with different N are on different sets
 // of nodes, so anti-entropy compares them separately.

@@ -2,8 +2,11 @@
 // includes the object's incarnation, an id that changes when the object is deleted and created
 // again, and which runs of timers (ticks) this replica has done.
 //
-//   incarnation (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
-//   was due (8 bytes) · the encoded state, or nothing if no handler has set one
+//   incarnation        16 hex digits
+//   number of timers   1 byte
+//   for each timer     the length of its name (1 byte), the name, and when the last tick that has
+//                      run was due (8 bytes)
+//   state              encoded, or nothing if no handler has set one
 import { INCARNATION_DIGITS } from '../limits.ts'
 import type { Millis } from '../time.ts'
 import { type EncodedValue, encodeValue } from '../values/value.ts'

@@ -1,15 +1,19 @@
 // The JSON format of values, for HTTP and the command line. Values that JSON lacks are written as
 // an object with one property:
 //
-//   bytes {"$bytes": "aGk="} (in base64)     big integers {"$bigint": "5"}     NaN, infinity and -0 {"$number": "NaN"}
+//   bytes, in base64       {"$bytes": "aGk="}
+//   big integers           {"$bigint": "5"}
+//   NaN, infinity and -0   {"$number": "NaN"}
 //
-// If an object of a user happens to look like this, it is wrapped once more: {"$object": {"$bytes":
-// "…"}}.
+// If an object of a user happens to look like this, it is wrapped once more:
+// {"$object": {"$bytes": "…"}}.
 //
 // Other names, such as `$date`, are plain data in stored exports and in requests. So the remaining
 // types use an array in `$object`, which those never contain:
 //
-//   {"$object": ["Date", "2026-01-31T12:00:00.000Z"]}     {"$object": ["Map", [[key, value], …]]}     {"$object": ["Set", [member, …]]}
+//   {"$object": ["Date", "2026-01-31T12:00:00.000Z"]}
+//   {"$object": ["Map", [[key, value], …]]}
+//   {"$object": ["Set", [member, …]]}
 //
 // Nodes (json.ts) and clients share this file, so it uses nothing of Node.js. Each side supplies
 // its own base64, and its own checks of the input.

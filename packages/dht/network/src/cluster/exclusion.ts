@@ -2,8 +2,8 @@
 // writes, because others would not see them. That is so if the cluster has refused the node, or if
 // most of its peers have another quorum (dht/model/src/quorum-vote.ts).
 //
-//   joining ──► refused ──► joined        `joined` is final: once the node has met its cluster, a refusal is the other node's problem
-//      └──────────────────────▲
+//   joining ──► refused ──► joined        `joined` is final: once the node has met its cluster,
+//      └──────────────────────▲           a refusal is the other node's problem
 //
 // Invariants: only homes that are admitted and enrolled have a vote. `onExcluded` is called only
 // when the reason changes.

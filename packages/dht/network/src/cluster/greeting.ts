@@ -2,17 +2,16 @@
 // rule that decides from two greetings whether their nodes belong to one cluster. Each cluster has
 // a random id. Both nodes compare the same two greetings, so they reach the same result.
 //
-//   their ids                                              result
-//   equal, or one is an earlier id of the other's          one cluster
-//   one node has none, or was always alone with its id     that node adopts the other's id, if it
-//                                                          wants to join
-//   one has founded its cluster at a bootstrap address     the founder has lost its folder. If its
-//                                                          cluster has accepted no write,
-//   where the other used to meet its own cluster           it adopts the other's id, and its
-//                                                          cluster follows
-//   neither has one                                        both wait until another node, or one of
-//                                                          them, has one
-//   otherwise                                              refused: these are two clusters
+//   their ids                                  result
+//   equal, or one is an earlier id of the      one cluster
+//     other's
+//   one node has none, or was always alone     that node adopts the other's id, if it wants to join
+//     with its id
+//   one has founded its cluster at a           the founder has lost its folder. If its cluster has
+//     bootstrap address where the other used   accepted no write, it adopts the other's id, and its
+//     to meet its own cluster                  cluster follows
+//   neither has one                            both wait until either, or another node, has one
+//   otherwise                                  refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not match.
 import type { RoleClaim } from '@halley/membership'

@@ -1,10 +1,10 @@
 // Runs the handshake that admits or refuses a peer (access-control.ts). The initiator opens a
 // stream, and each side sends a greeting that describes its cluster.
 //
-//   A ── greeting ─────────────────► B        greeting.ts decides whether the two are in the same cluster
-//   A ◄───────────────── greeting ── B
-//   A ── proofs ───────────────────► B        only if both have a secret (secret.ts)
-//   A ◄─────────────────── proofs ── B
+//   A ── greeting ──► B     greeting.ts decides whether the two are in the same cluster
+//   A ◄── greeting ── B
+//   A ── proofs ────► B     only if both have a secret (secret.ts)
+//   A ◄──── proofs ── B
 //
 // The dialler initiates the first handshake. Either side repeats it when its greeting changes, as
 // with a new cluster id or role.

@@ -1,7 +1,7 @@
 // What this node knows about the peer on each connection, and whether it has admitted that peer
 // (access-control.ts).
 //
-//   pending ──► admitted ──► refused        a repeated handshake may refuse a peer that was admitted
+//   pending ──► admitted ──► refused     a repeated handshake may refuse a peer that was admitted
 //      └───────────────────────▲
 //
 // Invariants: a verdict never returns to `pending`. Both promises of a `PeerState` resolve at the

@@ -2,7 +2,8 @@
 // Noise_NKpsk0_25519_ChaChaPoly_SHA256 (https://noiseprotocol.org/noise.html). libp2p's Noise has
 // only the pattern XX, which takes a further message.
 //
-//     ── psk, e, es ──►     only the asked node can read the question, and only if both have the pre-shared key
+//     ── psk, e, es ──►     only the asked node can read the question, and only if both have the
+//                           pre-shared key
 //     ◄───── e, ee ──       only that node can have written the answer
 //
 // The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519,

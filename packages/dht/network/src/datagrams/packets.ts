@@ -1,8 +1,7 @@
 // The bytes of a lookup by datagram. noise.ts encrypts the parts in brackets.
 //
 //     question   1 · check (16) · [ number of the piece (1) · position (32) · zeros ]
-//     answer     [ number of pieces (1) · CRC-32 of the report (4) · a piece of the report · zeros
-//                ]
+//     answer     [ number of pieces (1) · CRC-32 of the report (4) · a piece of it · zeros ]
 //     report     deflated: state (1) · agent · the node's own addresses · the nearest nodes, as in
 //                kad-messages.ts
 //

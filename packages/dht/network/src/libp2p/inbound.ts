@@ -1,7 +1,8 @@
 // Limits what inbound connections from one IP address can use. libp2p has only global limits, which
 // one address could exhaust.
 //
-//   accepted ──► pending (encryption, identify, cluster handshake) ──► admitted or refused (cluster/access-control.ts)
+//   accepted ──► pending ──► admitted or refused (cluster/access-control.ts)
+//                (encryption, identify, cluster handshake)
 //
 // A pending connection has a short timeout and a small byte limit. If its address has no share of
 // the pending slots left, it replaces the oldest pending connection of that address, so idle

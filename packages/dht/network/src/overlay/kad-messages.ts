@@ -1,7 +1,8 @@
 // The messages of libp2p's Kademlia (https://github.com/libp2p/specs/tree/master/kad-dht), as far
 // as a lookup needs them. kad-dht does not export its own codec. They are protobuf:
 //
-//     Message { 1: type, 2: key, 8: nearer peers, 9: providers }        Peer { 1: multihash of the id, 2: addresses }
+//     Message { 1: type, 2: key, 8: nearer peers, 9: providers }
+//     Peer    { 1: multihash of the id, 2: addresses }
 import { violation } from '../faults.ts'
 import { BUCKET_SIZE } from '../protocol.ts'
 

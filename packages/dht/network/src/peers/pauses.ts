@@ -7,7 +7,8 @@
 //
 //   the connection is refused, or never opens   the process or the route is gone   hang up
 //   the peer answers                            only the old connection is dead    hang up
-//   the connection opens, and nobody answers    the process is not running         wait, for up to LONGEST_MS
+//   the connection opens, and nobody answers    the process is not running         wait LONGEST_MS
+//                                                                                  at most
 //
 // A paused peer is reported as lost at the same moment as a dead one, and as connected when it
 // resumes. Only its socket stays open.

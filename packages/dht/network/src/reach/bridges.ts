@@ -1,8 +1,9 @@
 // Connects a node that has only IPv4 with one that has only IPv6, through a bridge: a node that has
 // both, and relays (relay.ts).
 //
-//     A (IPv4) ──► B's IPv6 address                                       fails
-//     A ── { to: B } ──► bridge ── { from: A } ──► B (IPv6)               the bridge dials B first, if the two are not connected
+//     A (IPv4) ──► B's IPv6 address                            fails
+//     A ── { to: B } ──► bridge ── { from: A } ──► B (IPv6)    the bridge dials B first, if the two
+//                                                              are not connected
 //
 // A node tries bridges only after a dial has failed, and only if the peer has an IP version in
 // which this node has no connection. So B needs neither to be a client of the relay nor to have

@@ -1,7 +1,8 @@
 // Tests whether a node is reachable by asking a peer to dial it back, like libp2p's AutoNAT.
 //
-//     node ── { port: 4001 } ──► peer      the peer dials the request's source address, at this port
-//     node ◄── { at, isOpen } ── peer      `also` adds the peer's own public addresses, because it advertises only those that are proved
+//     node ── { port: 4001 } ──► peer    the peer dials the request's source address, at this port
+//     node ◄── { at, isOpen } ── peer    `also` adds the peer's own public addresses, because it
+//                                        advertises only those that are proved
 //
 // With `isWebSocket` it dials a WebSocket. Behind a proxy it sees the proxy's address, so the test
 // fails and the node takes relays.

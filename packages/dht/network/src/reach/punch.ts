@@ -3,8 +3,10 @@
 //
 //     A ◄── { token, id, at } ──► B      at: the public addresses of the node's UDP socket
 //     A ◄── {} ──► B                     A sends this with its offer, and B echoes it
-//     A ── {} ──► B                      both send probes to each other's addresses (udp-socket.ts), at the same moment
-//     A ◄── { isFound } ──► B            the stream between the two sockets then becomes an ordinary connection
+//     A ── {} ──► B                      both send probes to each other's addresses at the same
+//                                        moment (udp-socket.ts)
+//     A ◄── { isFound } ──► B            the stream between the two sockets then becomes an
+//                                        ordinary connection
 //
 // Punching fails if both NATs are symmetric, using a different port for each destination. The relay
 // then stays in use.

@@ -1,7 +1,8 @@
 // Relays: two nodes that cannot dial each other talk through a third one, with which both are
 // connected.
 //
-//     A ── { to: B } ──► relay ── { from: A } ──► B        then the two streams carry one connection between A and B
+//     A ── { to: B } ──► relay ── { from: A } ──► B     then the two streams carry one connection
+//                                                       between A and B
 //
 // That connection is encrypted from A to B, and its two ends run the usual cluster handshake
 // (cluster/handshakes.ts). The relay reads nothing. A sends the first message of Noise without

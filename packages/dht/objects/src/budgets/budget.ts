@@ -3,8 +3,9 @@
 // dry") repeatedly earns a penalty.
 //
 //   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──refills──► usable again
-//                                 └── dry again within PENALTY_DECAY_MS: it refills half as fast, down to a 16th; at most one such step a minute
-//                                      └── PENALTY_DECAY_MS without running dry: twice as fast again, and so on
+//
+// If it is dry again within PENALTY_DECAY_MS, it refills half as fast, down to a 16th, with at most
+// one such step a minute. Each PENALTY_DECAY_MS without running dry makes it twice as fast again.
 //
 // The cost of an event is known only when the event is over. So the last event may overdraw the
 // bucket, and the next one waits until the overdraft is paid off. In any time t, at most the

@@ -3,7 +3,8 @@
 // whoever can make a node restart would get a full budget. Other budgets are not stored; they are
 // full after a restart.
 //
-//   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk ──the next start──► `owed` ──► ledgers
+//   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk
+//   the disk ──the next start──► `owed` ──► ledgers
 import type { Deadline, Millis } from '@halley/model'
 import { type BudgetState, shiftTimes } from './budget.ts'
 import type { Ledger } from './ledger.ts'

@@ -10,7 +10,8 @@
 // use up what writers need. Code that an operator has deployed ("trusted", see trust.ts) has no
 // budgets, and only its background events count against the share.
 //
-//   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
+//   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner
+//              │       (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
 //              └─────► handler ──charge──► all budgets
 

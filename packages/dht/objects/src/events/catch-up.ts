@@ -1,6 +1,8 @@
 // Brings the versions that a concurrent write has left behind up to date, around an event:
 //
-//   [upgrade] for each version with replaced code ──► the event ──► its edits, and those that the other versions need
+//   1. [upgrade] for each version with replaced code
+//   2. the event
+//   3. its edits, and those that the other versions need
 //
 // - It is an ordinary upgrade, with the deploy's caller.
 // - A version whose upgrade fails is kept with the reason. It is a conflict (conflict.ts), until a

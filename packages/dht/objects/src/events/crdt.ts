@@ -1,7 +1,8 @@
 // Connects the fields that merge by themselves (model/src/crdt) to the events of an object. A
 // stored state has their bookkeeping, and a handler sees none:
 //
-//   stored state ──without bookkeeping──► handler ──plain state──► its changes are recorded ──► stored state
+//   stored state ──without bookkeeping──► handler
+//   handler ──plain state──► its changes are recorded ──► stored state
 //
 // A merge begins with the state that has the writes of all versions, so the object's onMerge has
 // only its own rules to add.

@@ -2,7 +2,7 @@
 // replica-local state (`local`).
 //
 //   no live version:  as a put: [put]
-//   live versions:    [load] ──► [upgrade], or [load] with the old state ──► one edit for each version
+//   live versions:    [load] ──► [upgrade], or [load] with the old state ──► one edit for each
 //
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler
 // of that name.

@@ -1,7 +1,8 @@
 // onMerge: an object merges its concurrent versions into one, before the get or the update that
 // found them continues.
 //
-//   [a1: x] [b1: y]  ──merge──► z, which replaces a1 and b1 ──get, update──► one edit that supersedes a1 and b1
+//   [a1: x] [b1: y] ──merge──► z, which replaces a1 and b1
+//   z ──get, update──► one edit that supersedes a1 and b1
 //
 // - Only versions with the same code are merged with each other (model/record/siblings.ts).
 // - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two

@@ -1,11 +1,13 @@
 // Decides a put. What it does depends on what it brings, and on the live versions (neither deleted
 // nor expired) that it finds:
 //
-//   the put has          a free key           a plain value    an object with code
-//   ───────────────────  ───────────────────  ───────────────  ───────────────────────────────────────────────
-//   code                 [put], then stored   refused          nothing changes, or refused (repeated-put.ts)
-//   a value              stored               replaces it      refused
-//   a value and `update` NOT_FOUND            replaces it      [update] for each version, or refused without one
+//   the put has    a free key          a plain value   an object with code
+//   ─────────────  ──────────────────  ──────────────  ─────────────────────────────
+//   code           [put], then stored  refused         nothing changes, or refused
+//                                                      (repeated-put.ts)
+//   a value        stored              replaces it     refused
+//   a value and    NOT_FOUND           replaces it     [update] for each version, or
+//   `update`                                           refused without one
 //
 // Brackets are runs of onPut and onUpdate in the sandbox. `putStep` is called again after each run,
 // with the outcomes of all runs so far, and returns the next step. put-edits.ts decides which

@@ -2,7 +2,8 @@
 // handler runs after a put has created or replaced it, and each time that its timer `replicas`
 // fires, at the first of the key's nodes that is up.
 //
-//   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors) ──► place: leases and copies
+//   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors)
+//                           ──► place: leases and copies
 //
 // The handler sees this node's own copy. It must not change the object, because a choice makes no
 // version.

@@ -2,7 +2,7 @@
 // an event, and these are its phases here:
 //
 //   begin ──► [permitting] ──► committing ──► end
-//     │             └────────► sharing ─────► end    several turns share one write (shared-commits.ts)
+//     │             └────────► sharing ─────► end    turns share one write (shared-commits.ts)
 //     └──nothing to write───────────────────► end
 //
 // Invariants:

@@ -1,7 +1,8 @@
 // Takes one handler from its invocation to a checked outcome. The diagram shows the phases of its
 // turn, the execution of the event (../turn.ts):
 //
-//   invoke ──► deciding ──the handler ends──► the outcome is charged and checked, and the turn takes its next step
+//   invoke ──► deciding ──the handler ends──► the outcome is charged and checked,
+//                │                            and the turn takes its next step
 //                ├──it calls the network────► calling ──► deciding                  (../chains.ts)
 //                └──it reads an instance────► calling ──► returning ──► deciding    (../reads.ts)
 //

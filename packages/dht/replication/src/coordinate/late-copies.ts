@@ -3,8 +3,9 @@
 // handlers) writes each version to only a write quorum, W of the N replicas (homes), and soon
 // afterwards sends the latest one to the others.
 //
-//   changed again within LATE_MS ──► a version goes to W homes ──► acknowledged ──► after LATE_MS the others get the latest version
-//                                          └── one of them is late, or fails ──► the others get this version at once, as usual
+//   changed again within LATE_MS ──► a version goes to W homes
+//     ├── they acknowledge it ────────────► after LATE_MS the others get the latest version
+//     └── one of them is late, or fails ──► the others get this version at once, as usual
 //
 // This applies only to changes by gets. Such an object is read through its coordinator, so no
 // reader misses the other copies meanwhile.

@@ -2,8 +2,8 @@
 // sends nothing itself: reads.ts does. A key's homes are its N replicas, and fallbacks are the next
 // nodes of its preference list, which stand in for homes that are down.
 //
-//   reading ──► R answered ──► settling ──► all answered, or given up ──► settled: the stale homes are repaired
-//      │
+//   reading ──► R answered ──► settling ──► all answered, or given up ──► settled: the stale homes
+//      │                                                                  are repaired
 //      ├──► no node is left to ask ──► failed
 //      └──► the object seems not to exist, and only the coordinator can confirm that ──► declined
 //

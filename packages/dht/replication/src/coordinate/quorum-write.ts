@@ -2,8 +2,9 @@
 // and 4.6). It sends nothing itself: writes.ts does. A key's homes are its N replicas, and
 // fallbacks are the next nodes of its preference list.
 //
-//   replicating ──► W durable, and this node's own ──► acknowledged ──► N copies, or no node left ──► done
-//        └──► no node is left to ask ──► unmet
+//   replicating  ──► W durable, and this node's own ──► acknowledged
+//   replicating  ──► no node is left to ask ──────────► unmet
+//   acknowledged ──► N copies, or no node left ───────► done
 //
 // All homes get their copies at once, while the coordinator stores its own. For a home that is down
 // or does not answer, the next fallback keeps a copy with a hint: it stands in for that home, and

@@ -1,11 +1,11 @@
 // The usual read, which needs none of the rules in quorum-read.ts: R homes are asked at once, and
 // they agree. The first home supplies the object, and the others only confirm its versions.
 //
-//   the first home is      it supplies                         each other home answers
-//   ─────────────────────  ──────────────────────────────────  ───────────────────────────────────────────────
-//   this node              its own copy                        `same`, or its copy if that differs
-//   another node           its copy                            its history: the versions without their values
-//   the coordinator        its reply to a get (`check`)        its history
+//   the first home is  it supplies                   each other home answers
+//   ─────────────────  ────────────────────────────  ──────────────────────────────────────────────
+//   this node          its own copy                  `same`, or its copy if that differs
+//   another node       its copy                      its history: the versions without their values
+//   the coordinator    its reply to a get (`check`)  its history
 //
 // A read is unusual if a home is late, fails, is full or has other versions, if there is no object,
 // or if the object has a quorum of its own. The caller then takes the general path.

@@ -2,8 +2,9 @@
 // should run once for an object, but all homes notice them at about the same time. An election
 // would cost messages, so there is a fixed order of precedence, that of the key's preference list:
 //
-//   The first home that is up acts at once. Each other home waits a while for every home before it, then checks its own copy again, and
-//   takes over if there is still something to do. Homes whose disk or sandbox is stalled come last.
+//   The first home that is up acts at once. Each other home waits a while for every home before it,
+//   then checks its own copy again, and takes over if there is still something to do. Homes whose
+//   disk or sandbox is stalled come last.
 //
 // Two homes may still both act, for example during a partition. They then write concurrent
 // versions, as two clients would.

@@ -1,8 +1,9 @@
 // Notices the objects that are stuck (model/src/stuck.ts), for their logs, for inspections and for
 // the node's health. Each replica (home) judges its own copy:
 //
-//   a copy has siblings that nothing merges ──┐
-//   a merge or a tick has failed ─────────────┴─► suspected ──a minute later, still so──► reported ──the copy or the next attempt shows otherwise──► over
+//   suspected   a copy has siblings that nothing merges, or a merge or a tick has failed
+//   reported    a minute later, that is still so
+//   over        the copy or the next attempt shows otherwise
 //
 // A failure of onMerge itself is reported at once, because the same versions would fail again.
 //

@@ -2,10 +2,11 @@
 // disk, in the order of time (model/stored/timer-entry.ts). In memory are only the next ones, with
 // one deadline for the first.
 //
-//   read from the disk, or stored ──► waiting ──► due ──► checking ─► this home acts? ────► running ──► done
-//                                      ▲   ▲                                 │                 │
-//                                      │   └── not yet: waits until then ◄───┘                 │
-//                                      └────── the object was not written: tries again ◄───────┘
+//   read from the disk, or stored
+//     └──► waiting ──► due ──► checking ─► this home acts? ────► running ──► done
+//           ▲   ▲                                 │                 │
+//           │   └── not yet: waits until then ◄───┘                 │
+//           └────── the object was not written: tries again ◄───────┘
 //
 // An object's homes are its N replicas. There are two kinds of timers:
 //   primary   runs once for the object, at the first home that is up (precedence.ts). The event

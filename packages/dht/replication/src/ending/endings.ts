@@ -2,7 +2,8 @@
 // finds the copies, and agreement.ts asks the other homes.
 //
 //   expires ──five minutes──► shrinks to a tombstone ──┐
-//   is deleted ────────────────────────────────────────┴──the grace time (replica/grace.ts)──► is purged
+//   is deleted ────────────────────────────────────────┴──the grace time──► is purged
+//                                                         (replica/grace.ts)
 //
 // Most values shrink at each node by itself, because that changes no digest. A purge needs the
 // agreement of all homes, or one that has missed the deletion would bring the object back. So does

@@ -3,7 +3,8 @@
 // coordinator would be one more node to trust.
 //
 //   get   read a quorum, verifying each answer ──► join ──► answer
-//   put   read a quorum, for the rules ──► admit ──► verify ──► join ──► write the changes to the homes ──► answer with the joined entries
+//   put   read a quorum, for the rules ──► admit ──► verify ──► join
+//         ──► write the changes to the homes ──► answer with the joined entries
 //
 // A key's record is a set of entries, one of which holds the owner's rules on who may write. A join
 // merges such sets: it takes the later rules, and keeps the latest permitted entry of each author

@@ -2,8 +2,9 @@
 // same keys as this one, and transfers the copies that differ. One exchange runs at a time. A plan
 // describes one, and a round has a plan for each other home and each N in use.
 //
-//   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
-//   the ranges changed, a home is back, a home has many more copies ──► urgent ones, in quick succession
+//   every exchangeEveryMs, on average      ──► the next one of the queue ──► over ──► …
+//   the ranges changed, a home is back,
+//   or a home has many more copies         ──► urgent ones, in quick succession
 import {
   compareBits64,
   type Deadline,

@@ -40,8 +40,8 @@
 //                                      is ahead or has diverged, so that its own does not outlive a
 //                                      deletion that is being purged.
 //   two have superseded all of it,     The homes do not show their copies, so this node cannot
-//                                      merge them. It drops its copy instead,
-//   on an open network                 without waiting for the other homes.
+//   on an open network                 merge them. It drops its copy instead, without waiting for
+//                                      the other homes.
 //
 // A copy does not count as old if it became a leftover within the grace time, as when a long
 // partition heals, or if this node may have acknowledged it alone (W = 1).

@@ -6,12 +6,14 @@
 // merged. Any other node may hold an acknowledged write too, as a former home or stand-in, so its
 // record is judged by what it would do to the live versions with code:
 //
-//   verdict    the record                                            for example                     is merged
-//   ─────────  ────────────────────────────────────────────────────  ──────────────────────────────  ───────────────────────────────────────────────────
-//   unguarded  finds no such version                                 an import under a free key      only by a home, once it has read the other homes
-//   proved     is not forged, and names the incarnation of one       a stand-in delivers an update   if the sender has ever stored, and it is not late
-//   beside     supersedes none, and adds an object of its own        a put made during a partition   as `unguarded`, if a partition can explain it
-//   forged     supersedes one without naming its incarnation         a visitor imports over a guard  never
+//   unguarded   It finds no such version, like an import under a free key.
+//               Only a home merges it, once it has read the other homes.
+//   proved      It is not forged, and names the incarnation of one, like an update that a stand-in
+//               delivers. It is merged if the sender has ever stored, and it is not late.
+//   beside      It supersedes none, and adds an object of its own, like a put during a partition.
+//               It is merged as `unguarded`, if a partition can explain it.
+//   forged      It supersedes one without naming its incarnation, like a visitor's import over a
+//               guard. It is never merged.
 //
 // The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the
 // sender has had a copy. But the record is "late" if the sender has not been one of its replicas

@@ -2,7 +2,8 @@
 // watch an object (watched-keys.ts). It sends the message `watch`, and receives notices: `present`
 // messages, which summarize the versions of the copy.
 //
-//   watch ──► present (the copy as it is) ──► present, each time that a change is durable ──► … until the subscription expires
+//   watch ──► present (the copy as it is)
+//         ──► present, each time that a change is durable, until the subscription expires
 //
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the
 // object. Others need not send it again.

@@ -1,7 +1,8 @@
 // For the keys that this node's clients watch: subscribes to each key's replicas (its homes), and
 // tracks which versions they report. subscribers.ts is the other end.
 //
-//   follow ──► every home is asked to report its versions, and each change ──► asked again every RENEW_MS ──► … ──► unfollow
+//   follow ──► every home is asked to report its versions, and each change
+//          ──► asked again every RENEW_MS ──► … ──► unfollow
 //
 // A write is noticed at once, because a home sends a notice. The renewal is also the version check:
 // its answer says what the home has. So if a notice is lost, or a coordinator crashes before it

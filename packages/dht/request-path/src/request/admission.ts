@@ -4,9 +4,11 @@
 //   begin ──► refused (BUSY)
 //     └─────► in flight ──► ended ──► every ADJUST_MS, the limit is adjusted
 //
-//   the median time is above the target                             ──► the limit × 3/4
-//   the median time is below half the target, and the limit is used ──► the limit × 5/4
-//   the median time is below half the target                        ──► at least as many as the node answers within the target
+//   the median time is                              the limit becomes
+//   above the target                                3/4 of itself
+//   below half the target, and the limit is used    5/4 of itself
+//   below half the target                           at least as many as the node answers within
+//                                                   the target
 //
 // The limit is not a constant, because a request may take 0.3 ms, or 10 ms with a handler, and a
 // disk may sync in 0.1 or in 50 ms. By Little's law, latency settles near the target

@@ -4,7 +4,8 @@
 //
 //   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
 //      └──► answered from memory, if it is a retry (receipts.ts)
-//      └──► locking (locks.ts) ──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
+//      └──► locking (locks.ts) ──► reading ──► running handlers
+//           ──► asking for permission (permission.ts) ──► writing ──► answered
 //
 // A turn is restricted if this node is not the coordinator, or answers a checked get
 // (dht/objects/src/events/restricted.ts). It then has no side effects that a retry or a second

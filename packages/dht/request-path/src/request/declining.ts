@@ -3,14 +3,16 @@
 // asks the next node, even if it had given this one permission to write. Failures are of four
 // kinds:
 //
-//   kind      for example                               the origin gives up
-//   ────────  ────────────────────────────────────────  ─────────────────────────────────────────────────────────────────────────────
-//   verdict   a handler refuses, a condition fails      at once: every node would say the same
-//   limit     state, instructions, budgets, storage     when another node with the origin's own
-//                                                       limits refuses, or after 2N nodes
-//   trouble   load, a slow link, a fault of the sandbox after N nodes; a retry in doubt after 2N,
-//             since any of these may have run it
-//   out of service, such as with a wrong clock          at the end of the list
+//   kind      for example                      the origin gives up
+//   ────────  ───────────────────────────────  ───────────────────────────────────────────
+//   verdict   a handler refuses,               at once: every node would say the same
+//             a condition fails
+//   limit     state, instructions, budgets,    when another node with the origin's own
+//             storage                          limits refuses, or after 2N nodes
+//   trouble   load, a slow link,               after N nodes; a retry in doubt after 2N,
+//             a fault of the sandbox           since any of these may have run it
+//   out of    a wrong clock                    at the end of the list
+//   service
 //
 // The mark of a limit is a digest of the node's limits. The next node does not even try if it has
 // the same. So where all nodes are alike, a handler that exceeds a limit runs once, and a budget is

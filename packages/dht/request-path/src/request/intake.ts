@@ -1,9 +1,10 @@
 // The entry point for requests from this node's clients: verifies and admits each one, and answers
 // it exactly once.
 //
-//   client ──► proof ──► queue of large writes ──► admission ──► origin.ts ──► wait for a later reply ──► client
-//                │                 │                    │
-//                └─────────────────┴────────────────────┴──► refused at once
+//   client ──► proof ──► queue of large writes ──► admission ──► origin.ts
+//                │                 │                    │           └──► wait for a later reply
+//                └─────────────────┴────────────────────┤                  └──► client
+//                                                       └──► refused at once
 //
 // A request for an ordered object goes to interfaces/cores/src/ordered.ts instead of origin.ts.
 //

@@ -8,32 +8,40 @@
 // (permission.ts). An "ordinary get" asks a quorum for the object's answer, and not for its source
 // or for a single copy. A watcher is a client that follows an object's changes.
 //
-//   way          condition                                what happens                        trips  on failure
-//   ───────────  ───────────────────────────────────────  ──────────────────────────────────  ─────  ──────────────────────────────────
-//   local        The origin is the coordinator. Or it is  It reads a quorum and runs the      1      The next coordinator is asked.
-//                a home, for a value with a context.      handlers.
+//   local         If       the origin is the coordinator. Or it is a home, for a value with a
+//   1 trip                 context.
+//                 Then     it reads a quorum and runs the handlers.
+//                 Failure  The next coordinator is asked.
 //
-//   short        An ordinary get, and R + W > N.          The origin asks R homes at once.    1      If onGet has side effects, or the
-//                                                         One supplies the object, and the           homes disagree with a reply, the
-//                                                         others confirm its versions.               get takes one of the ways below.
+//   short         If       it is an ordinary get, and R + W > N.
+//   1 trip        Then     the origin asks R homes at once. One supplies the object, and the others
+//                          confirm its versions.
+//                 Failure  If onGet has side effects, or the homes disagree with a reply, the get
+//                          takes one of the ways below.
 //
-//   with-copy    An ordinary get, a put or a delete,      As `forwarded`, but the origin      1      The next coordinator is asked.
-//                the origin is a home, and R > 1.         sends its versions along, and
-//                                                         they count towards the quorum.
+//   with-copy     If       it is an ordinary get, a put or a delete, the origin is a home, and
+//   1 trip                 R > 1.
+//                 Then     as `forwarded`, but the origin sends its versions along, and they count
+//                          towards the quorum.
+//                 Failure  The next coordinator is asked.
 //
-//   forwarded    Everything else.                         The coordinator reads a quorum      2      The next coordinator is asked,
-//                                                         and runs the handlers.                     unless this one has permission.
+//   forwarded     If       none of the above holds.
+//   2 trips       Then     the coordinator reads a quorum and runs the handlers.
+//                 Failure  The next coordinator is asked, unless this one has permission.
 //
 // Three more ways bypass `plan`:
 //
-//   ordered      The key is in the ordered key space      The leader of the key's Raft        2      The origin finds the new leader
-//                (packages/ordered).                      group runs the handlers.                   and asks again.
+//   ordered       If       the key is in the ordered key space (packages/ordered).
+//   2 trips       Then     the leader of the key's Raft group runs the handlers.
+//                 Failure  The origin finds the new leader and asks again.
 //
-//   one-replica  A handler gets its own object from       That node answers from its own      1      The handler gets that node's
-//                nodes that it names (../calls.ts).       copy.                                      failure.
+//   one-replica   If       a handler gets its own object from nodes that it names (../calls.ts).
+//   1 trip        Then     that node answers from its own copy.
+//                 Failure  The handler gets that node's failure.
 //
-//   own-copy     The client asks for the copy of its      The origin answers from its copy,   0      The client gets the failure.
-//                own node.                                if that changes nothing.
+//   own-copy      If       the client asks for the copy of its own node.
+//   no trip       Then     the origin answers from its copy, if that changes nothing.
+//                 Failure  The client gets the failure.
 //
 // Handlers run only at homes, except a watcher's. So on the short way an origin that is no home can
 // use a copy only of a plain value. For an object with an onGet, it asks the coordinator for the
@@ -54,8 +62,10 @@
 //
 // The other files of this folder, in the order in which a request passes them:
 //
-//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (route.ts, plan.ts)
-//   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts) ──► the objects core ──► permission.ts
+//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts)
+//                        ──► origin.ts (route.ts, plan.ts)
+//   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts)
+//                        ──► the objects core ──► permission.ts
 //   at the origin again  failover.ts and declining.ts, if it has failed; replies.ts, if the client
 //                        waits for a later reply
 import {

@@ -5,13 +5,18 @@
 // All numbers are little endian. The layouts, as offset and length in bytes:
 //
 //   page         0,8 its number   8,8 the transaction that wrote it   18,2 flags   24 contents
-//   meta page    18 flags (8 = meta)   24 magic   28 version   48 page size and head of the tree of free pages   96 head of the main tree
-//                144 last page   152 transaction. There are two, at the beginning; the one with the
-//                                greater transaction is current.
-//   tree page    20,2 end of the list of nodes   22,2 begin of the nodes   24 the list, as offsets. All are counted from 24.
-//   node         0,4 size of the data, or number of a child page with 4,2 as upper bits   4,2 flags   6,2 size of the key   8 key, then data
-//   data         flag 1: in overflow pages: 0,8 number of the first   16,8 how many   ·   flag 2: the head of another tree
-//   tree head    8,8 branch pages   16,8 leaf pages   24,8 overflow pages   32,8 entries   40,8 root
+//   meta page    18 flags (8 = meta)   24 magic   28 version
+//                48 page size and head of the tree of free pages   96 head of the main tree
+//                144 last page   152 transaction
+//                There are two, at the beginning; the one with the greater transaction is current.
+//   tree page    20,2 end of the list of nodes   22,2 begin of the nodes   24 the list, as offsets
+//                All are counted from 24.
+//   node         0,4 size of the data, or number of a child page with 4,2 as upper bits
+//                4,2 flags   6,2 size of the key   8 key, then data
+//   data         with flag 1, in overflow pages: 0,8 number of the first   16,8 how many
+//                with flag 2, the head of another tree
+//   tree head    8,8 branch pages   16,8 leaf pages   24,8 overflow pages   32,8 entries
+//                40,8 root
 //   overflow     20,4 how many pages
 import { accessSync, closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'

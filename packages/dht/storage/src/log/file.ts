@@ -5,7 +5,8 @@
 // append writes to blocks that exist. It cannot fail on a full disk, and the file system does not
 // have to update its journal.
 //
-//   header (offset, bytes): 0,8 'HALLEYL1'   8,4 size of a segment   12,8 salt   20,4 CRC-32 of these bytes
+//   header (offset, bytes)   0,8 'HALLEYL1'   8,4 size of a segment   12,8 salt
+//                            20,4 CRC-32 of these bytes
 //
 // The salt is a random number that identifies this log and appears in each of its frames. The file
 // is created under another name. It is renamed when it is complete and the database knows its salt;

@@ -1,9 +1,9 @@
 // A frame of the write-ahead log: the changes of one commit as bytes, with a checksum.
 //
-//   frame    CRC-32 of all that follows (4 bytes) · length of the content (4) · salt of the log (8)
-//            · sequence number (6) · content
-//   content  for each change: the table, or `space` (1) · length of the key (2) · length of the
-//            value + 1, or 0 for a removal (4) · key · value
+//   frame    CRC-32 of all that follows (4 bytes) · length of the content (4) ·
+//            salt of the log (8) · sequence number (6) · content
+//   content  for each change: the table, or `space` (1) · length of the key (2) ·
+//            length of the value + 1, or 0 for a removal (4) · key · value
 //
 // All numbers are little endian. The salt is a random number that belongs to the log and is never
 // revealed. So nobody can store a value that looks like a frame.

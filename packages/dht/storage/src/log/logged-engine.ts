@@ -3,8 +3,8 @@
 // key. With the log, the database gets about a thousand commits at once.
 //
 //   commit → one durable write to the log → kept in memory as pending, and readable → acknowledged
-//                                              ⋮ ten seconds later, or when the segment is full
-//                         checkpoint: the pending changes are written to the database → their segment of the log is free again
+//      ⋮ ten seconds later, or when the segment is full
+//   checkpoint → the pending changes are written to the database → their segment is free again
 //
 // Commits without the log. Some commits go directly to the database, after all pending changes:
 // those before there is a log, large ones, and those for which the disk has no room. So only the

@@ -9,7 +9,8 @@
 // since.
 //
 //   an answer ──► form, signatures, rules ──► not behind what was seen? ──► decrypt ──► the result
-//                      └──► SIGNATURE_INVALID      └──► read every home, once ──► STEPPED_BACK, or for guests `missing`
+//                      └──► SIGNATURE_INVALID      └──► read every home, once
+//                                                       └──► STEPPED_BACK, or for guests `missing`
 import { wallMs } from '@halley/clock'
 import {
   bytesOfEntry,

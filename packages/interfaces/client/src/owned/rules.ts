@@ -10,8 +10,10 @@
 //    again. For example:
 //
 //      seq 100   Bob, a writer, writes an entry
-//      seq 200   the owner revokes Bob          history.writers = { bob: 200 }   the entry is removed
-//      seq 300   the owner adds Bob again       history.writers = { bob: 300 }   a replayed copy of the entry stays invalid
+//      seq 200   the owner revokes Bob: history.writers = { bob: 200 }
+//                The entry is removed.
+//      seq 300   the owner adds Bob again: history.writers = { bob: 300 }
+//                A replayed copy of the entry stays invalid.
 //
 // 2. Batches of bans. If the bans do not fit into one entry, the owner signs a series of rules,
 //    each of which bans some of the users.

@@ -2,9 +2,11 @@
 // until the client has left:
 //
 //   → {"id": 1, "method": "POST", "path": "/v1/rooms/board/plans", "body": {"presence": {"x": 0}}}
-//   ← {"id": 1, "status": 200, "more": true, "body": {"updates": [{"type": "joined", "id": …, "peers": […]}]}}
+//   ← {"id": 1, "status": 200, "more": true,
+//      "body": {"updates": [{"type": "joined", "id": …, "peers": […]}]}}
 //   → {"to": 1, "body": {"presence": {"x": 5}}}
-//   ← {"id": 1, "status": 200, "more": true, "body": {"updates": [{"type": "peers", …}, {"type": "event", …}]}}
+//   ← {"id": 1, "status": 200, "more": true,
+//      "body": {"updates": [{"type": "peers", …}, {"type": "event", …}]}}
 //   → {"to": 1, "body": {"leave": true}}
 //   ← {"id": 1, "status": 200, "body": {"updates": [{"type": "left", "reason": "left"}]}}
 //

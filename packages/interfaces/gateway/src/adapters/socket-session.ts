@@ -2,13 +2,16 @@
 // message describes a request in HTTP's terms and runs the same route, so rights, limits and errors
 // are the same as over HTTP.
 //
-//   → {"token": "486ea46224d1bb4f"}                                    first, if the gateway requires tokens
+//   → {"token": "486ea46224d1bb4f"}                   first, if the gateway requires tokens
 //   → {"id": 1, "method": "GET", "path": "/v1/objects/colour"}
-//   ← {"id": 1, "status": 200, "headers": {"etag": …, "halley-context": …}, "body": {"value": "blue", …}}
-//   → {"id": 2, "method": "PUT", "path": "/v1/objects/colour", "headers": {"if-match": …}, "body": {"value": "red"}}
+//   ← {"id": 1, "status": 200, "headers": {"etag": …, "halley-context": …},
+//      "body": {"value": "blue", …}}
+//   → {"id": 2, "method": "PUT", "path": "/v1/objects/colour", "headers": {"if-match": …},
+//      "body": {"value": "red"}}
 //   → {"id": 3, "method": "GET", "path": "/v1/objects/colour/watch"}
-//   ← {"id": 3, "status": 200, "headers": {"last-event-id": …}, "body": {"found": true, "value": "red", …}, "more": true}
-//   → {"cancel": 3}                                                    the client stops waiting
+//   ← {"id": 3, "status": 200, "headers": {"last-event-id": …},
+//      "body": {"found": true, "value": "red", …}, "more": true}
+//   → {"cancel": 3}                                   the client stops waiting
 //
 // socket-rooms.ts shows the messages of rooms.
 //

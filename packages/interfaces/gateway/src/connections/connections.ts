@@ -1,7 +1,7 @@
 // Tracks the connections of one HTTP address from the moment they are accepted, and enforces the
 // limits that they share. Limits apply per source: an IPv4 address or an IPv6 /64.
 //
-//   accepted ──▶ lobby ── has a token, if tokens are required, and a slot is available ──▶ holds a slot
+//   accepted ──▶ lobby ── has a token (if one is required), and a slot is free ──▶ holds a slot
 //
 // There are `--http-connections` slots for clients. Requests for objects need a slot. If all are
 // taken, a new client gets the slot of a connection that has been idle for a second, or else one

@@ -1,9 +1,12 @@
 // Validates a request for an object (a Call, see ../call.ts), and turns its key, query, headers and
 // body into the options of the node's get, put or delete.
 //
-//   PUT /v1/objects/caf%C3%A9          Halley-Context: owA…            {"value": {"a": 1}, "w": 3, "ttl": "8h"}
-//   PUT /v1/objects/lock               If-None-Match: *                 {"value": "mine"}
-//   PUT /v1/objects/greeting           Content-Type: text/javascript    export default { … }
+//   PUT /v1/objects/caf%C3%A9   Halley-Context: owA…
+//       {"value": {"a": 1}, "w": 3, "ttl": "8h"}
+//   PUT /v1/objects/lock        If-None-Match: *
+//       {"value": "mine"}
+//   PUT /v1/objects/greeting    Content-Type: text/javascript
+//       export default { … }
 //   GET /v1/objects/greeting?payload=%7B%22name%22%3A%22Ann%22%7D&wait=60s
 //
 // Unknown parameters and properties are refused, not ignored. Otherwise a typo such as

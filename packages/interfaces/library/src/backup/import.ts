@@ -5,7 +5,8 @@
 // any source cluster, so that fencing tokens keep growing (revisions.ts). That cannot be undone, so
 // every check that can refuse the entry comes first:
 //
-//   check its form ──► check it against its class ──► check `ifAbsent` ──► stage its rows ──► raise the revisions ──► store it
+//   check its form ──► check it against its class ──► check `ifAbsent`
+//                  ──► stage its rows ──► raise the revisions ──► store it
 //
 // To stage rows is to store them aside, where they are hidden until the object is stored, and
 // otherwise expire. A dry run ends after the check against the class.

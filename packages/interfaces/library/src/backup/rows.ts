@@ -4,7 +4,10 @@
 // In an export, rows that fit into one page are in the entry of their object. Otherwise they come
 // before the object, in numbered parts. All entries of one object have the same `series`:
 //
-//   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
+//   { key, series, part: 0, rows }
+//   { key, series, part: 1, rows }
+//   …
+//   { key, series, part: 7, versions }
 
 import {
   isConnectionId,

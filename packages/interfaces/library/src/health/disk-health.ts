@@ -1,9 +1,10 @@
 // Detects when the disk refuses writes, and when it accepts them again. Every write of the node
 // passes through here.
 //
-//   accepts writes ──a write is refused──► refuses ──PROBE_MS──► a large probe is written ──► accepts writes again
-//                                             ▲                           └── refused ──┐
-//                                             └─────────────────────────────────────────┘
+//   accepts writes ──a write is refused──► refuses ──PROBE_MS──► a large probe
+//         ▲                                   ▲                     │      │
+//         │                                   └──── is refused ─────┘      │
+//         └──────────────────────────────────────── is written ────────────┘
 //
 // Only a successful probe ends a refusal. A small write may find room on a full disk, and if other
 // nodes coordinate meanwhile, there may be no other writes at all.

@@ -2,9 +2,12 @@
 // what fails. A node has one for its announcements, renewals and withdrawals, and one for the reads
 // of its searches.
 //
-//   waiting ──a slot is free; calls go before renewals──► waits for the topic's earlier jobs ──► runs ──► done
-//                                                                                                ▲  └──► failed
-//                                                                                                └─pause─┘
+//   waiting
+//      │ a slot is free; calls go before renewals
+//      ▼
+//   waits for the topic's earlier jobs ──► runs ──► done
+//                                          ▲  └──► failed
+//                                          └─pause─┘
 //
 // A job keeps its slot during a pause, so a network that refuses work slows the whole queue down.
 import { HalleyError } from '@halley/local-client'

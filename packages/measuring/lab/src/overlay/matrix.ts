@@ -1,9 +1,12 @@
 // Reads measured round trips for the latency model (latency.ts). A file has one of two layouts:
 //
-//   a matrix, with or without the names of its hosts       ,a,b,c        pairs, with or without a header      from,to,rtt
-//   above it and beside it                                 a,0,40,90                                          a,b,40
-//                                                          b,40,0,70                                          a,c,90
-//                                                          c,90,70,0                                          b,c,70
+//   a matrix, with or without the names     pairs, with or without
+//   of its hosts above it and beside it     a header
+//
+//   ,a,b,c                                  from,to,rtt
+//   a,0,40,90                               a,b,40
+//   b,40,0,70                               a,c,90
+//   c,90,70,0                               b,c,70
 //
 // The format `king` has the same layouts, in microseconds. `mking` and `uking` are read by
 // p2psim-topology.ts.

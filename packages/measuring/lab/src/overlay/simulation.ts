@@ -4,7 +4,7 @@
 //
 //   world.ts        the clock, and shared state  host.ts       one machine
 //   membership.ts   who joins and leaves         workload.ts   who asks for what
-//   routing.ts      the steps of a lookup        transport.ts  the delay, loss and size of a request
+//   routing.ts      the steps of a lookup        transport.ts  a request's delay, loss and size
 //   objects.ts      who holds which object       handles.ts    what a protocol can call
 //   judge.ts        the row of a lookup          report.ts     the row of a node
 //

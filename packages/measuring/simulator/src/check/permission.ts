@@ -2,7 +2,9 @@
 // hand a request to several coordinators in succession, so a write that must not happen twice needs
 // its permission:
 //
-//   origin ── request ──► coordinator ── confirm ──► origin ── confirmed ──► coordinator, which now writes
+//   origin ── request ────► coordinator
+//   origin ◄─ confirm ───── coordinator
+//   origin ── confirmed ──► coordinator, which now writes
 //
 // 1. Only one coordinator gets permission, and only once, even if the request has reached it twice.
 // 2. From then on, no other coordinator is asked, unless that one declines the request, and so

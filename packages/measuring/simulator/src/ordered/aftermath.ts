@@ -1,8 +1,8 @@
 // Checks that the Raft groups recover after all faults have healed. Each stage gets some time, and
 // ends as soon as it holds:
 //
-//   all groups serve ──► each key takes a write and a read ──► members, leaders and disks are as the placement says
-//      ▲      │ a majority's disks were destroyed
+//   all groups serve ──► each key takes a write and a read ──► members, leaders and disks
+//      ▲      │ a majority's disks were destroyed              are as the placement says
 //      └── the operator recovers
 //
 // `harms` lists a node once for each time that it has lost data. A group's margin is the number of

@@ -1,6 +1,7 @@
 // Formats the messages of Raft groups as text, for the trace of a simulated run.
 //
-//   g0 t3 append after 17/2 [3 3:{n0 n1 n2}] commit 17        group 0, term 3: two entries after index 17 of term 2
+//   g0 t3 append after 17/2 [3 3:{n0 n1 n2}] commit 17
+//       In group 0 and term 3: two entries after index 17 of term 2.
 import { decodePacket, type GroupMessage, nodeOf } from '@halley/order'
 
 export function showGroupMessages(body: Uint8Array): string {

@@ -1,7 +1,8 @@
 // Runs the mutation check. For each planted fault, it prints which run and which check have caught
 // it. The exit code is 1 if any survives.
 //
-//   node packages/measuring/simulator/test/mutations/main.ts [SEEDS] [WORD]     at most SEEDS (1000); only faults that contain WORD
+//   node packages/measuring/simulator/test/mutations/main.ts [SEEDS] [WORD]
+//       Runs at most SEEDS (1000), and only the faults that contain WORD.
 import { SEEDS, survivorsOf } from './search.ts'
 import { MUTATIONS } from './table.ts'
 

@@ -4,7 +4,10 @@
 //
 // The innermost function around a fault begins with a faulty copy of its own body:
 //
-//   function isEnough(got, need) { if (faultsOn.has(7)) { return got >= need - 1; return } return got >= need }
+//   function isEnough(got, need) {
+//     if (faultsOn.has(7)) { return got >= need - 1; return }
+//     return got >= need
+//   }
 import { accessSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { parse } from '@babel/parser'

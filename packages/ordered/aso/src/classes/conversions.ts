@@ -2,8 +2,9 @@
 // Callers that send plain JSON cannot express these. The conversion runs only for an argument that
 // has failed its type check (arguments.ts), and the check then runs again.
 //
-//   { due: Date }   const toType1 = (v) => (v is a Date) ? v : (v = fromJson.Date(v));          `fromJson` is in ../guest/checks.js
-//                   const toType0 = (v) => (v has the type) ? v : (v = fromJson.parts(v, toType1, "due"));
+//   // for { due: Date }; `fromJson` is in ../guest/checks.js
+//   const toType1 = (v) => (v is a Date) ? v : (v = fromJson.Date(v));
+//   const toType0 = (v) => (v has the type) ? v : (v = fromJson.parts(v, toType1, "due"));
 
 import type { Node } from '@babel/types'
 import { keyOf } from '../syntax/tree.ts'

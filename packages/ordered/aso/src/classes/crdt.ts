@@ -2,8 +2,8 @@
 // needs their types when it loads the class, but no constructor runs then. So each such initialiser
 // moves into a static function, which the field calls:
 //
-//   likes = crdt.counter()     becomes     likes = initial(this.constructor[KEY]); static [KEY] =
-//                                          () => (crdt.counter())
+//   before   likes = crdt.counter()
+//   after    likes = initial(this.constructor[KEY]); static [KEY] = () => (crdt.counter())
 
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'

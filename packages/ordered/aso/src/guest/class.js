@@ -11,7 +11,10 @@
 // description of the class. The compiler gives each public method a signature
 // (../classes/arguments.ts), which this file reads by index:
 //
-//   [0] the parameters as written   [1] the fewest arguments   [2] the most   [3] a check of their types, if any is needed
+//   [0] the parameters as written
+//   [1] the fewest arguments
+//   [2] the most
+//   [3] a check of their types, if any is needed
 /** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
 import { hidePrivateFields, mergeHandlerOf, showPrivateFields, storedFormOf } from './privates.js'

@@ -395,10 +395,12 @@ class Handle {
   // `never`, only the application. `details.reads` is set if the refusing `onJoin` has read other
   // instances.
   //
-  //   the connection was                             status                      joins again, after a backoff
-  //   lost, expired, or refused until a JWT comes    `joining`; a `left` stays   yes
-  //   refused otherwise, but not with `never`        `left`                      if `mayReturn`, or with `keepTrying`
-  //   ended in any other way                         `left`                      no
+  //   the connection was             status              joins again, after a backoff
+  //   lost, expired, or refused      `joining`;          yes
+  //     until a JWT comes            a `left` stays
+  //   refused otherwise, but not     `left`              if `mayReturn`, or with `keepTrying`
+  //     with `never`
+  //   ended in any other way         `left`              no
   async #left(update: Left): Promise<void> {
     const { reason, error = this.#notJoined() } = update
     const recovery = recoveryOf(error)

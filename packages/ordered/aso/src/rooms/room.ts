@@ -123,6 +123,6 @@ export type JoinArgumentsOf<T> = T extends {
 
 /** What the class's `onJoin` returns to admit a client. */
 export type InfoOf<T> = T extends { onJoin(...args: never): infer Result }
-  ? // biome-ignore lint/suspicious/noConfusingVoidType: it is what a method without a result declares
+  ? // biome-ignore lint/suspicious/noConfusingVoidType: a method without a result declares it
     Exclude<Awaited<Result>, boolean | null | void>
   : unknown

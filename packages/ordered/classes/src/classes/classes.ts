@@ -3,8 +3,10 @@
 // and connects the parts: the catalog of classes and versions, their source code, calls, and the
 // sweep that upgrades idle instances.
 //
-//   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
-//   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
+//   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes
+//          ──► their sources, and a sweep
+//   call   ──► catalog: which version? ──► the instance (../calls)
+//          ──► where it runs, sources: which code?
 //
 //   guard        on an open network, checks other nodes' requests against the creators of classes
 //   arrivals     checks imports, and restarts the sweep after an import or a recovery. Seeds are

@@ -12,8 +12,7 @@
 //                 has named in the catalog (arrivals.ts). dht/objects/src/creator.ts decides about
 //                 deploys and deletes.
 //   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when
-//                 no class needs it.
-//   a page's piece
+//   a page piece  no class needs it.
 import {
   bareKey,
   CodedError,

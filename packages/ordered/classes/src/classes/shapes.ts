@@ -9,12 +9,14 @@
 // (index-copies.ts). A trial is only a sample, so where a yes rests on one, the node still checks
 // the entries that it returns (index-pages.ts).
 //
-//   the later version …                           its code reads earlier instances     earlier code reads its instances
-//   keeps the index's fields                      yes                                  yes
-//   adds one that is only in `with`               yes, with the initial value          no
-//   adds one, and the entry is as without it      yes                                  no
-//   removes one                                   yes                                  no
-//   adds any other, renames or converts one       no                                   no
+//                                              its code reads         earlier code reads
+//   the later version …                        earlier instances      its instances
+//   keeps the index's fields                   yes                    yes
+//   adds one that is only in `with`            yes, with the          no
+//                                              initial value
+//   adds one, and the entry is as without it   yes                    no
+//   removes one                                yes                    no
+//   adds any other, renames or converts one    no                     no
 //
 // The index `{ key: ['rank'], where: 'isPublic', with: ['name'] }` sorts its entries by `rank`, has
 // only the instances whose `isPublic` is truthy, and carries `name` in each entry. `where` may also

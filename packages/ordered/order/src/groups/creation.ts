@@ -5,7 +5,8 @@
 // nodes has given it their pledge (vote).
 //
 //   candidate ──claim──► voter      The voter stores its pledge, unless it has one already.
-//   candidate ◄─pledge── voter      It names the candidate that it is pledged to, and the nodes that it knows.
+//   candidate ◄─pledge── voter      It names the candidate that it is pledged to, and the nodes
+//                                   that it knows.
 //   candidate ─release─► voter      That round is over, and has created nothing.
 //
 // A pledge does not expire, since its candidate may have won. Only the candidate can release it. A

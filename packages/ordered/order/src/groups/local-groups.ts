@@ -74,7 +74,8 @@ type Place =
  *
  *   raft ──► vacant     if this node lacks the addressed member
  *   invite ──► joined   a leader adds a member here. With `dismiss` it removes one
- *   find ──► found      who leads? `creates`: a client waits. `stray`: the sender's member, which hears from no leader
+ *   find ──► found      who leads? `creates`: a client waits. `stray`: the sender's member, which
+ *                       hears from no leader
  */
 type MemberMessage = GroupMessageOf<
   'raft' | 'vacant' | 'invite' | 'joined' | 'dismiss' | 'find' | 'found' | 'recover' | 'stopping'

@@ -3,7 +3,8 @@
 // they are. A node goes through these stages ("joined" means that it has created its local state
 // for the group):
 //
-//   wanted ──invite──► joined ──snapshot, log──► caught up ──joint consensus──► voter ──no longer wanted──► removed ──► dismissed
+//   wanted ──invite──► joined ──snapshot, log──► caught up ──joint consensus──► voter
+//   voter ──no longer wanted──► removed ──► dismissed
 //
 // A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy.
 // A node that does not answer is passed over until it does. Once the members are right, the first

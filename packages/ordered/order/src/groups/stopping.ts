@@ -1,7 +1,8 @@
 // Delays a node's orderly stop until none of its groups needs it for a majority.
 //
 //   member ── stopping ──► leader     repeated until the node stops
-//   member ◄── excused ─── leader     the others have a majority without it, or no node can replace it. It keeps its vote, as for a restart
+//   member ◄── excused ─── leader     the others have a majority without it, or no node can replace
+//                                     it. It keeps its vote, as for a restart
 //   member ◄── dismiss ─── leader     otherwise, once another node has taken its place
 //
 // The leader decides (reconfiguration.ts), because two members that stop together would each count

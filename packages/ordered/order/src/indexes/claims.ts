@@ -3,7 +3,8 @@
 // announces the claim by noting it in memory, and then asks all groups who has or claims the key.
 //
 //   announced ──► ask ──► an instance has the key ─────► UNIQUE_TAKEN
-//       ▲          ├────► nobody has or claims it ─────► commit. The claim ends when the entry is in the log
+//       ▲          ├────► nobody has or claims it ─────► commit. The claim ends when the entry
+//       │          │                                     is in the log
 //       │          ├────► a higher group claims it ────► ask again
 //       │          └────► a lower group claims it ─────► withdrawn: ask until no group claims it
 //       └────────────────────────────────────────────────────┘

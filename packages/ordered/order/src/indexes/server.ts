@@ -1,7 +1,8 @@
 // Answers the queries about indexes for all groups that this node leads. A query must see every
 // change that was answered before it began.
 //
-//   request ──► the leaderships are confirmed ──► read and merge ──► until what was read is committed ──► answer
+//   request ──► the leaderships are confirmed ──► read and merge
+//           ──► wait until what was read is committed ──► answer
 //
 // So the node must first confirm that it still leads the groups. Raft does that with a round of
 // heartbeats (section 6.4 of Ongaro's dissertation). But any proof will do that a majority was in

@@ -13,7 +13,8 @@
 //   r generation name slot   a page of a session's answers (sessions.ts)
 //   t                     bytes that the receipts take, if they are many (receipt-room.ts)
 //   u owner               bytes that the objects of an owner take;  `u` alone: those of all
-//   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
+//   x life name           an attachment of an object, such as a row (attached.ts)
+//   x life \0 table       the totals of a table
 //   g life                the attachments of this life are garbage
 //   R key                 the object may have connections (rooms/rooms.ts)
 //   T sender/receiver     how many messages instances of one class have taken from another

@@ -6,8 +6,8 @@
 // page is stored in a numbered slot, and the next page replaces one whose responses are all below
 // the mark:
 //
-//   slot 0   mark 0, responses 0 1 2      ──►   mark 3, responses 5 6       number 2 is refused from now on
-//   slot 1   mark 0, responses 3 4              (unchanged)
+//   slot 0   mark 0, responses 0 1 2   ──►   mark 3, responses 5 6; number 2 is refused from now on
+//   slot 1   mark 0, responses 3 4           (unchanged)
 //
 // So one change drops responses and stores the mark that refuses their numbers. A busy session
 // rewrites a few keys, and removes none. Slots belong to a generation, a period of `receiptMs`, and

@@ -3,7 +3,8 @@
 // turns the write of an object into such changes:
 //
 //   Draft ──► roomFailure ──► append              the write gets a log entry of its own
-//                  └────────► join ──► seal       calls share the open entry (open-entry.ts), until `seal` appends it to the log
+//                  └────────► join ──► seal       calls share the open entry (open-entry.ts),
+//                                                 until `seal` appends it to the log
 //
 // `roomFailure` checks the storage limits. The position of the entry gives the object's revision
 // (revisions.ts).

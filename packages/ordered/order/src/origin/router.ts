@@ -4,7 +4,7 @@
 //
 //   no leader known ──find──► the group's preference list, its last known members, the maker
 //         ▲                      │ the leader answers: ask it
-//         │                      │ only a follower answers, and hears the leader: ask through that follower
+//         │                      │ only a follower answers, and hears the leader: ask through it
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does

@@ -7,7 +7,8 @@
 //   b serial          its content and context;  `b serial a`: its answer, until onAnswer has run
 //   f serial          the envelope of a send that has failed for good
 //   n serial          the name of a webhook, or of a send that was imported or resent
-//   d serial          a dead letter: its name, its envelope and when it failed;  `k serial`: its content, context and answer
+//   d serial          a dead letter: its name, its envelope and when it failed
+//   k serial          its content, context and answer
 //   m group key       the answers to the latest messages from that group to this object
 //   j group           the floor (low-water mark) of that group: it has recorded the answers to all
 //                     its messages below this serial number

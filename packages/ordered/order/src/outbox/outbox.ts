@@ -4,9 +4,10 @@
 // and the next step begins only when that is committed. So nothing of a discarded run leaves the
 // node, and any later leader can continue.
 //
-//   the sender's event ──► waits ──► delivered: inbox.ts, or HTTP ──► answered ──► the sender's onAnswer ──► removed
-//                            ▲             │ fails                      ▲                │ fails
-//                            └── backoff ──┘                            └──── backoff ───┘
+//   the sender's event
+//    └──► waits ──► delivered: inbox.ts, or HTTP ──► answered ──► the sender's onAnswer ──► removed
+//           ▲             │ fails                      ▲                │ fails
+//           └── backoff ──┘                            └──── backoff ───┘
 //
 // A send or an onAnswer that fails for good is kept as a dead letter, which an operator can resend.
 // Its sender is told of a failure only once.

@@ -6,8 +6,8 @@
 //
 // Each follower is in one of three modes:
 //
-//   probing ──the logs agree──► streaming: entries are sent without waiting for earlier ones (section 10.2.2)
-//    │  ▲                           │
+//   probing ──the logs agree──► streaming: entries are sent without waiting for earlier ones
+//    │  ▲                           │      (section 10.2.2)
 //    │  └── a mismatch, or silence ◄┘
 //    └── it needs entries that were dropped ──► installing a snapshot ──► streaming
 //

@@ -3,10 +3,12 @@
 // for each connection that has ended.
 //
 //   a committed event ──► joins, broadcasts, leaves ──┐
-//   announce ──► presence ────────────────────────────┴──► the stream of each gateway in the room ──► listen
+//   announce ──► presence ────────────────────────────┴──► the stream of each gateway in the room
+//       │                                                    └──► listen
 //       └──► leaves ──┐
 //   a lease ends ─────┴──► the event of onLeave, which also removes the connection
-//                            └──► or the class marks it as away ──► its grace period ends ──► the event of onLeave
+//                            └──► or the class marks it as away ──► its grace period ends
+//                                 ──► the event of onLeave
 //
 // Only the connections are stored. A new leader reads them, and each gateway announces its clients'
 // presence again. `listen` and `announce` are the gateways' queries (messages.ts). A gateway that

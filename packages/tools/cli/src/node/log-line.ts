@@ -3,7 +3,8 @@
 //
 //   2026-12-23T16:04:05.123Z warn  12D3KooW… is down; 2 nodes are up: the connection is gone. Start
 //                                  it again, or do nothing: …
-//   {"time":"2026-12-23T16:04:05.123Z","level":"warn","event":"node-down","message":"12D3KooW… is down; 2 nodes are up","cause":…
+//   {"time":"2026-12-23T16:04:05.123Z","level":"warn","event":"node-down",
+//    "message":"12D3KooW… is down; 2 nodes are up","cause":…
 
 import { printableLine } from '@halley/cli-kit'
 import type { LogEvent } from 'halley'

@@ -1,7 +1,8 @@
 // Returns some classes, or some keys, to their state in a save or a backup, for `halley undo` and
 // `halley restore --class`:
 //
-//   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
+//   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again
+//                 ──► code ──► delete what is newer ──► objects ──► sends ──► page
 //
 // The hold (hold.ts) stops the calls of the classes, and the pause (../export/cut.ts) their timers
 // and sends. If objects were written while the user was being asked, the user is asked again, with

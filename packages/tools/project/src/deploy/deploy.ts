@@ -1,7 +1,9 @@
 // Deploys several classes and workflows as one application, in three steps. Only the last one
 // stores anything, so a mistake in one file deploys none.
 //
-//   files ──compileAll──► code ──plan──► what is new, changed or unchanged, and that the node would take it ──apply──► deployed
+//   compileAll   files ──► code
+//   plan         what is new, changed or unchanged, and that the node would take it
+//   apply        deploys it
 
 import { CliError, nameOfFile, quoted, readCode } from '@halley/cli-kit'
 import { CodedError, classNameOf, sha256 } from '@halley/model'

@@ -13,7 +13,7 @@
 //   early       The node became a home before anything was stored, so it displaced no copy. It says
 //               so in its answer.
 //
-//   idle ──► `begin` ──► within the list ──► `extend` reaches the end of the list ──► beyond the list
+//   idle ──`begin`──► within the list ──`extend` reaches the end of the list──► beyond the list
 //
 // Invariants:
 // 1. Each round reaches further down the list than the one before.

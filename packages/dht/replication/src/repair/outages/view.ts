@@ -2,8 +2,9 @@
 // this node has caught up, that is, compared its copies with the new homes. A home that goes while
 // the view is open may not have passed its copies on. So each home has a fate:
 //
-//   stayed ──goes while the view is open──► missing ──returns──► returned, and the view opens again
-//                                              └──has handed over, or a neighbour knows better──► replaced
+//   stayed  ──goes while the view is open───────────────────► missing
+//   missing ──returns───────────────────────────────────────► returned, and the view opens again
+//   missing ──has handed over, or a neighbour knows better──► replaced
 //
 // Invariants:
 // 1. A home becomes missing only while the view is open. So nodes that fail one after the other

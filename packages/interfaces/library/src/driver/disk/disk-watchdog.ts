@@ -1,7 +1,8 @@
 // Detects a disk that hangs or is slow, by how long it leaves writes waiting without completing
 // any. It fails no write.
 //
-//   well ◄──► slow ──no write completes for DISK_HANGS_MS──► hung ──a commit takes less than that──► slow or well
+//   well ◄──► slow ──no write completes for DISK_HANGS_MS──► hung
+//   hung ──a commit takes less than that──► slow or well
 //
 // The watchdog counts polls, and hardly counts those that come late. So a pause of the process, or
 // its lack of CPU, is not taken for a fault of the disk.

@@ -1,7 +1,8 @@
 // Runs handlers in the sandbox, with the cache of gets in front. The node's state machines (the
 // cores) ask for that through job.ts.
 //
-//   invocation ──► cache of gets ──miss──► sandbox-event.ts ──► sandbox ──► translate-outcome.ts ──► outcome
+//   invocation ──► cache of gets ──miss──► sandbox-event.ts ──► sandbox
+//              ──► translate-outcome.ts ──► outcome
 //
 // A run ends in one of three states:
 //

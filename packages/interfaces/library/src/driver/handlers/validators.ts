@@ -7,7 +7,8 @@
 // validators never reach. A "question" is the cores' request to validate one entry:
 //
 //   question ──► quick queue ──► trial ──► verdict
-//                                  └──► over its limits ──► slow queue ──► run with the full limits ──► verdict
+//                                  └──► over its limits ──► slow queue
+//                                       ──► run with the full limits ──► verdict
 //
 // Slow runs take place one at a time, and get a quarter of the time while there are quick ones.
 // Each queue is round-robin on three levels: over senders, over a sender's owners, and over an

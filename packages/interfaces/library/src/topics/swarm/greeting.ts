@@ -1,8 +1,9 @@
 // The two greetings with which a socket begins, and the proof in each that its sender knows the
 // topic's name.
 //
-//     dialler ── { topic, proof, … } ──► acceptor        without a valid proof, the channel is aborted and nothing is answered
-//     dialler ◄── { topic, proof, … } ── acceptor        a first socket is refused by an abort too
+//     dialler ── { topic, proof, … } ──► acceptor     without a valid proof, the channel is aborted
+//                                                     and nothing is answered
+//     dialler ◄── { topic, proof, … } ── acceptor     a first socket is refused by an abort too
 //
 // The name yields unrelated hashes: those that are announced, and the keys. A proof is an HMAC of
 // the sender's role and of both ids, which the connection has authenticated. So it is of no use to
