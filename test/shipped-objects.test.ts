@@ -224,9 +224,9 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
     ],
     expected: ['Hello world!', 1_002, 7]
   },
-  'docs/build/objects/guarding.md this.owner': {
+  'docs/build/objects/guarding.md this.author': {
     write: ({ node, name }) => node.as('ann').put(KEY, { value: { text: name }, update: true }),
-    expected: { owner: 'ann', text: 'east' }
+    expected: { author: 'ann', text: 'east' }
   },
   'docs/build/objects/handlers.md this.createdAt': {
     isCreatedApart: true,

@@ -204,10 +204,10 @@ const TARGETS: Record<string, Target> = {
     check: shows(0, { packet: { data: new Uint8Array(1) } }),
     watcher: { payload: { listen: 'eve' }, sees: 0 }
   },
-  'manual: an object with an owner': {
-    source: ['docs/build/objects/guarding.md', 'this.owner'],
+  'manual: an object with an author': {
+    source: ['docs/build/objects/guarding.md', 'this.author'],
     begin: (maker) => maker.put({ text: 'mine' }),
-    puts: [{ text: 'a fake', owner: '' }],
+    puts: [{ text: 'a fake', author: '' }],
     check: async (maker) => assert.equal((await maker.get()).text, 'mine')
   },
   'manual: deleted with a word': {
@@ -461,6 +461,6 @@ for (const [name, { calls, check }] of Object.entries(CLASSES))
   })
 
 it('an object with an owner is not made without a user', async () => {
-  const code = await codeOf(TARGETS['manual: an object with an owner']!)
+  const code = await codeOf(TARGETS['manual: an object with an author']!)
   await assert.rejects(attackers[1]!.put('of nobody', { code }), { code: 'VALUE_INVALID' })
 })

@@ -247,7 +247,7 @@ test('the object of the manual belongs to its maker', async (t) => {
   )
   const code = page
     .split('```')
-    .find((block) => block.includes('this.owner'))
+    .find((block) => block.includes('this.author'))
     ?.slice('js'.length) as string
   const maker = connected(t, { nodes: urls.slice(0, 1), user: await createUser() })
   const stranger = connected(t, { nodes: urls.slice(1), user: await createUser() })
