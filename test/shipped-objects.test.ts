@@ -205,7 +205,6 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
     ...COUNTER,
     read: async ({ get }) => (await get()).total
   },
-  'README.md // silent.aso.js': ROWS,
   'docs/more/lab.md // reach.aso.js': ROWS,
   'docs/start/dht.md this.bid': { write: ({ put, number }) => put(3 - number), expected: 2 },
   'docs/start/safe-object.md // poll.aso.ts': {
