@@ -88,9 +88,9 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
   })
 
   await t.test('a saved page is reloaded', { skip: NO_BROWSER }, async () => {
-    await appendFile(fileOf('page.ts'), '\n)')
+    await appendFile(fileOf('page.ts'), '\n) // typo')
     await pages[0]!.getByText(/^page\.ts:\d+:1: Unexpected/).waitFor()
-    await change('page.ts', '\n)', '')
+    await change('page.ts', '\n) // typo', '')
     await change('public/index.html', '<h1>Board', '<h1>Our notes')
     for (const page of pages) {
       await page.getByText('Our notes').waitFor()
