@@ -191,6 +191,25 @@ describe('reading a stream', () => {
     stream.message('next')
     await assert.rejects(done, { code: 'FRAME_TOO_LARGE' })
     assert.deepEqual(seen, ['A'])
+    assert.equal(stream.status, 'aborted')
+  })
+
+  it('delivers the bytes that were put back into a stream after its end', async () => {
+    const [stream, seen] = [new PaperStream(), [] as string[]]
+    stream.onRemoteCloseWrite()
+    stream.unshift(encodeFrames([bytes('early')]))
+    await readFrames(stream as unknown as Stream, 1000, (frame) =>
+      seen.push(Buffer.from(frame).toString())
+    )
+    assert.deepEqual(seen, ['early'])
+  })
+
+  it('reports a violation in the last bytes of a stream that is closed already', async () => {
+    const stream = new PaperStream()
+    stream.raw(255, 255, 255, 255)
+    stream.onTransportClosed()
+    const done = readFrames(stream as unknown as Stream, 1000, () => assert.fail())
+    await assert.rejects(done, { code: 'FRAME_TOO_LARGE' })
   })
 
   it('is done at once if there is nothing left to read', async () => {

@@ -110,7 +110,7 @@ export class Bypass {
     this.#onBytes = onBytes
   }
 
-  /** The reader has taken bytes from the stream itself. */
+  /** The reader has taken a chunk. Until it has invited the peer, these come from the stream. */
   countRead(): void {
     const { isAllowed, channel } = this.#connection
     this.#reads++

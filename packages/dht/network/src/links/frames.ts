@@ -6,8 +6,7 @@
 // The decoder does not trust an announced length. One above the limit is refused as soon as its
 // four bytes are there. Memory grows only with the bytes that have arrived, so a silent peer that
 // announced a megabyte costs nothing.
-import type { Stream, StreamMessageEvent } from '@libp2p/interface'
-import { pipe } from 'it-pipe'
+import type { Stream, StreamCloseEvent, StreamMessageEvent } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { NetworkError } from '../errors.ts'
 import type { Bypass } from '../libp2p/bypass.ts'
@@ -34,6 +33,8 @@ const SETTLED = Promise.resolve()
 /** A frame. A large one may consist of several buffers. */
 export type Frame = Uint8Array | Uint8ArrayList
 
+type Chunk = StreamMessageEvent['data']
+
 /** Many frames as one write, in order. */
 export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayList {
   if (frames.every(isSmall)) return joined(frames)
@@ -54,8 +55,9 @@ export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayL
  * Reads a stream to its end, and calls `onFrame` for each frame. Its bytes and those of its bypass
  * are decoded in the order of their arrival.
  *
- * Resolves when the peer has ended its side and all its frames were delivered.
- * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that broke the stream
+ * Resolves when the peer has ended its side and all its frames were delivered. A frame that is too
+ * large, or for which `onFrame` throws, aborts the stream.
+ * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that breaks the stream
  */
 export async function readFrames(
   stream: Stream,
@@ -68,39 +70,51 @@ export async function readFrames(
 
   const decoder = new FrameDecoder(maxFrameBytes)
   const receiver = { push: onFrame }
+  const arrived: Chunk[] = []
+  let failure: unknown
+
   // One queue keeps the order. It is decoded in a microtask, when all listeners of the transport
   // have seen the bytes (../peers/slow-lines.ts).
-  const arrived: StreamMessageEvent['data'][] = []
-  const onMessage = ({ data }: StreamMessageEvent): void => void arrived.push(data)
-  const decodeArrived = (): void => {
-    for (const message of arrived.splice(0))
-      for (const chunk of message instanceof Uint8Array ? [message] : message)
-        decoder.push(chunk, receiver)
+  const enqueue = (chunk: Chunk): void => {
+    arrived.push(chunk)
+    if (arrived.length === 1) void SETTLED.then(decodeArrived)
   }
-  const decodeBypassed = (): void => {
+  const decodeArrived = (): void => {
     try {
-      decodeArrived()
+      for (const chunk of arrived.splice(0)) {
+        for (const bytes of chunk instanceof Uint8Array ? [chunk] : chunk)
+          decoder.push(bytes, receiver)
+        bypass?.countRead()
+      }
     } catch (error) {
+      failure ??= error
       stream.abort(error as Error)
     }
   }
+  const onMessage = ({ data }: StreamMessageEvent): void => enqueue(data)
+  const onClose = ({ error }: StreamCloseEvent): void => {
+    failure ??= error
+  }
 
   stream.addEventListener('message', onMessage)
-  bypass?.read((bytes) => {
-    arrived.push(bytes)
-    if (arrived.length === 1) void SETTLED.then(decodeBypassed)
-  })
-  try {
-    await pipe(stream, async (reads) => {
-      for await (const _ of reads) {
-        decodeArrived()
-        bypass?.countRead()
-      }
-    })
-  } finally {
-    stream.removeEventListener('message', onMessage)
-  }
+  stream.addEventListener('close', onClose)
+  bypass?.read(enqueue)
+  await endOf(stream)
+  stream.removeEventListener('message', onMessage)
+  stream.removeEventListener('close', onClose)
+  decodeArrived()
+  if (failure !== undefined) throw failure
   decoder.end()
+}
+
+/**
+ * Resolves when the stream has no more bytes to deliver. A stream that has ended already may still
+ * have bytes that the protocol selection has put back. It delivers them in a microtask, which runs
+ * before the caller continues.
+ */
+function endOf(stream: Stream): Promise<unknown> {
+  if (stream.readableEnded) return SETTLED
+  return new Promise((resolve) => stream.addEventListener('end', resolve, { once: true }))
 }
 
 const REUSED_BYTES = 16_384
