@@ -24,6 +24,7 @@ import {
 } from '@halley/cli-kit'
 import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
 import { parsedBytesOf } from '@halley/model'
+import { pipe } from 'it-pipe'
 
 export interface Output {
   write(lines: readonly object[], checkpoint?: object): Promise<void>
@@ -66,10 +67,13 @@ export async function resumeOutput(
   const part = partOf(target)
   let length = 0
   const tooLarge = () => invalidInput(part, `has a line that ${NEEDS_HEAP}`)
+  const lines = pipe(
+    bytesOf(part),
+    (bytes) => withShortLines(bytes, CONTENT_HEAP_BYTES / 2, tooLarge),
+    linesOf
+  )
   try {
-    for await (const text of linesOf(
-      withShortLines(bytesOf(part), CONTENT_HEAP_BYTES / 2, tooLarge)
-    )) {
+    for await (const text of lines) {
       if (parsedBytesOf(text) > CONTENT_HEAP_BYTES) throw tooLarge()
       const line = JSON.parse(text)
       if ('checkpoint' in line)

@@ -34,6 +34,7 @@ import {
   parseJsonText,
   parseKey
 } from '@halley/model'
+import { pipe } from 'it-pipe'
 import type { Remark, SendToStore } from './sends.ts'
 import { isRowsPart, type ObjectToStore, type Selection } from './store-objects.ts'
 
@@ -171,10 +172,14 @@ async function* numberedLines(file: string): AsyncGenerator<NumberedLine[]> {
       number + 1,
       `it is longer than ${Math.floor(LINE_BYTES / 2 ** 20)} MiB, and each line has to be one object`
     )
+  const lineGroups = pipe(
+    bytesOf(file),
+    (bytes) => refusingGzip(bytes, file),
+    (bytes) => withShortLines(bytes, LINE_BYTES, tooLong),
+    lineGroupsOf
+  )
   try {
-    for await (const lines of lineGroupsOf(
-      withShortLines(uncompressed(file), LINE_BYTES, tooLong)
-    )) {
+    for await (const lines of lineGroups) {
       const group: NumberedLine[] = []
       for (const line of lines)
         for (const next of line.includes('\r') ? line.split('\r') : [line]) {
@@ -194,9 +199,9 @@ async function* numberedLines(file: string): AsyncGenerator<NumberedLine[]> {
   if (text.trim() !== '') yield [{ number, text, isLast: true }]
 }
 
-async function* uncompressed(file: string): AsyncGenerator<Buffer> {
+async function* refusingGzip(source: AsyncIterable<Buffer>, file: string): AsyncGenerator<Buffer> {
   let isFirst = true
-  for await (const bytes of bytesOf(file)) {
+  for await (const bytes of source) {
     if (isFirst && bytes[0] === 0x1f && bytes[1] === 0x8b)
       throw invalidInput(file, 'is compressed: gunzip < FILE | halley import -')
     isFirst = false
