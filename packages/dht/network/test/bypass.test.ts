@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict'
 import { after, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { AbstractStream, multiaddrConnectionPair } from '@libp2p/utils'
+import type { Uint8ArrayList } from 'uint8arraylist'
 import { until } from '../../../../test/support/wait.ts'
-import { BYPASS_BYTES, READS_BEFORE_INVITATION } from '../src/libp2p/bypass.ts'
+import { BYPASS_BYTES, Bypasses, READS_BEFORE_INVITATION } from '../src/libp2p/bypass.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 import { type End, ROUTES } from './routes.ts'
@@ -107,6 +109,42 @@ it('a frame does not overtake one that waits to be joined with a ping', async (t
   writer.sideMessages.resetCalls()
   await Promise.all([pong, writer.delivered()])
   assert.equal(writer.sideMessages.callCount(), 0)
+})
+
+/** libp2p's stream, over a multiplexer that takes nothing while its window is used up. */
+class WindowedStream extends AbstractStream {
+  hasWindow = false
+
+  constructor() {
+    super({ id: '1', log: multiaddrConnectionPair()[0].log })
+  }
+
+  sendData = ({ byteLength }: Uint8ArrayList) => ({
+    sentBytes: this.hasWindow ? byteLength : 0,
+    canSendMore: this.hasWindow
+  })
+  sendCloseWrite = () => assert.fail()
+  sendCloseRead = () => assert.fail()
+  sendReset(): void {}
+  sendPause(): void {}
+  sendResume(): void {}
+}
+
+it("a frame does not overtake bytes that wait in the stream's write buffer", async () => {
+  const stream = new WindowedStream()
+  const channel = { onSideMessage: undefined, isClear: true, sendSideMessage() {} }
+  const bypass = new Bypasses(channel, () => false).open(stream)
+  const invitation = new Uint8Array(0)
+  bypass.receive(invitation)
+  stream.send(Uint8Array.of(1))
+  assert.equal(bypass.trySend(Uint8Array.of(2)), false)
+
+  // The stream stops asking its writer to wait before it has sent those bytes.
+  stream.hasWindow = true
+  stream.onMuxerDrain()
+  assert.deepEqual([stream.writableNeedsDrain, bypass.trySend(Uint8Array.of(2))], [false, false])
+  await nextTurn()
+  assert.equal(bypass.trySend(Uint8Array.of(2)), true)
 })
 
 it('a frame does not overtake one of the stream that arrives in the same chunk', async (t) => {

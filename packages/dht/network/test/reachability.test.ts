@@ -9,6 +9,7 @@ import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL } from '../src/protocol.ts'
 import type { DialBackRequest } from '../src/reach/messages.ts'
 import { familyOf, OwnNetworks } from '../src/reach/own-networks.ts'
 import { Reachability } from '../src/reach/reachability.ts'
+import { stopTime } from './time.ts'
 
 const at = (version: 4 | 6, host: number, port = 4001): string =>
   version === 4 ? `/ip4/12.${host}.0.2/tcp/${port}` : `/ip6/2d00:${host}::2/tcp/${port}`
@@ -169,6 +170,18 @@ it('a busy peer is asked again within seconds', async (t) => {
   ask.mock.mockImplementationOnce(() => Promise.reject(new Error('busy')))
   await meet(at(4, 2))
   await until(() => advertised().includes(OWN_4), 'the second test', 50_000)
+})
+
+it('an unreachable node tests again after a minute, and finds the port that was opened', async (t) => {
+  const pass = stopTime(t)
+  const open: string[] = []
+  const { reachability, meet, asked } = server(t, open)
+  await meet(at(4, 2))
+  open.push(OWN_4)
+  await pass(55_000, 1_000)
+  assert.deepEqual([asked.length, reachability.isOpen], [1, false])
+  await pass(15_000, 1_000)
+  assert.deepEqual([asked.length, reachability.isOpen], [2, true])
 })
 
 it('an answer from before a move does not count, and the test is repeated', async (t) => {

@@ -46,7 +46,7 @@ function missingCopies(homes: Homes): readonly number[] | undefined {
   return homes.counted.at(-1)?.short
 }
 
-function endMessage(key: Key, copy: ObjectRecord): Message {
+function endMessage(key: Key, copy: ObjectRecord): Message & { type: 'end' } {
   return {
     type: 'end',
     id: 1,
@@ -214,6 +214,26 @@ describe('a node takes the word of another', () => {
     homes.forge('B', 'A', endMessage('k', deleted()))
     assert.deepEqual(homes.keys('A'), [])
   })
+})
+
+it('a home that was away for long refuses a purge at once, while its copy is in doubt', () => {
+  const homes = holding([['k', deleted(GRACE)]])
+  homes.hold('A', 'k', withEnd('{a1} a1=x', { writtenAt: START - 1 }))
+  homes.start()
+  homes.kill('A')
+  homes.pass(2 * GRACE)
+
+  // A asks the others about its copy, and hears nothing but the proposal.
+  const votes: (readonly boolean[])[] = []
+  homes.bend = (from, message) => {
+    if (from === 'A' && message.type === 'ended') votes.push(message.agrees)
+    return undefined
+  }
+  homes.restart('A')
+  homes.core('A').shared.replica.read('k', { onCopy: () => assert.fail(), refused() {} })
+  homes.settle()
+  homes.forge('B', 'A', { ...endMessage('k', deleted(GRACE)), isAgreed: false })
+  assert.deepEqual(votes, [[false]])
 })
 
 it('a stand-in takes the tombstones that cannot be purged while a home is down', () => {
