@@ -348,7 +348,7 @@ export class Background {
         for (const entry of input.entries) {
           this.calendar.add(entry.position, entry)
           if (entry.apart) this.merges.onSiblings(entry.key)
-          if (entry.unmerged) this.stuck.onMark(entry.key)
+          if (entry.unmerged) this.stuck.onUnmergedAtStart(entry.key)
         }
         if (input.last) {
           this.#exchanges.indexRead()

@@ -65,12 +65,16 @@ test('a failing timer is logged once for each cause, and only a tick of its own 
     'BUDGET_EXCEEDED',
     'BUDGET_EXCEEDED'
   ]) {
-    background().stuck.attempted('k', 'primary', { ...FULL, code }, false)
-    background().stuck.attempted('k', 'replica', undefined, true)
+    background().stuck.onFailure(
+      { type: 'timer', key: 'k', on: 'primary' },
+      { ...FULL, code },
+      false
+    )
+    background().stuck.onSuccess({ type: 'timer', key: 'k', on: 'replica' })
     homes.pass(70_000)
   }
   assert.deepEqual([counts(), lines], [['timer 1'], ['k STORAGE_EXCEEDED', 'k BUDGET_EXCEEDED']])
-  background().stuck.attempted('k', 'primary', undefined, true)
+  background().stuck.onSuccess({ type: 'timer', key: 'k', on: 'primary' })
   assert.deepEqual(counts(), [])
 })
 
@@ -81,9 +85,9 @@ test('a failure that another home has made up for is not reported, nor is a copy
   homes.hold('A', 'foreign', record('{a1 b1} a1=x/1.1.1 b1=y/1.1.1'))
   homes.list = [...'BAC']
   homes.start()
-  background().stuck.attempted('k', undefined, FULL, false)
-  background().stuck.attempted('k', 'primary', FULL, false)
-  for (const key of ['own', 'foreign']) background().stuck.onMark(key)
+  background().stuck.onFailure({ type: 'merge', key: 'k' }, FULL, false)
+  background().stuck.onFailure({ type: 'timer', key: 'k', on: 'primary' }, FULL, false)
+  for (const key of ['own', 'foreign']) background().stuck.onUnmergedAtStart(key)
   homes.pass(70_000)
   assert.deepEqual(lines, ['own NO_CODE'])
 })
@@ -126,7 +130,7 @@ test('a case ends when the copy has only newer values, or its timer has moved', 
     homes.hold('A', key, copy)
     stuck.onCopy(key, copy)
   }
-  stuck.attempted('moved', 'primary', FULL, false)
+  stuck.onFailure({ type: 'timer', key: 'moved', on: 'primary' }, FULL, false)
   homes.pass(70_000)
   assert.deepEqual(lines, ['lasting NO_CODE'])
 })

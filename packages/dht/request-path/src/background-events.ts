@@ -58,7 +58,8 @@ export class BackgroundEvents {
     if (event === undefined) return this.#init.broken('a background event ended twice')
     if (event.type === 'select') return
     const { merges, timers, stuck } = this.#init.replication.background(now)
-    stuck.attempted(event.key, event.type === 'timer' ? event.on : undefined, failure, done)
+    if (failure === undefined) stuck.onSuccess(event)
+    else stuck.onFailure(event, failure, done)
     if (event.type === 'merge') merges.merged(event.key, done)
     else timers.ran(event.key, done)
   }

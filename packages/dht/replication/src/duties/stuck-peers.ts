@@ -5,7 +5,14 @@
 // objects precedes its answer with a notice for each kind: a `failed` message with the id 0, which
 // no RPC has. On an open network nodes neither send nor believe notices, because the keys are not
 // for strangers.
-import { LruMap, type Message, type Millis, type NodeId, STUCK_KINDS } from '@halley/model'
+import {
+  type Failure,
+  LruMap,
+  type Message,
+  type Millis,
+  type NodeId,
+  STUCK_KINDS
+} from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { MAX_KEYS, type StuckCount, type StuckObjects } from './stuck.ts'
 
@@ -37,30 +44,33 @@ export class StuckPeers {
 
   /** To be called for each message that arrives. */
   receive(from: NodeId, message: Message): void {
-    const { options, now, send } = this.#init
-    if (options.isOpenNetwork) return
-    if (message.type === 'compare')
-      for (const { kind, count, isPartial, keys } of this.#own.counts) {
-        const details = {
-          ...Object.fromEntries(keys.entries()),
-          count,
-          isPartial: Number(isPartial)
-        }
-        send(from, { type: 'failed', id: 0, failure: { code: NOTICE, message: kind, details } })
-      }
-    if (message.type !== 'failed' || message.failure.code !== NOTICE) return
-    const kind = STUCK_KINDS.find((one) => one === message.failure.message)
-    const { count, isPartial, ...named } = message.failure.details ?? {}
-    if (kind === undefined || typeof count !== 'number' || !(count >= 1 && count <= MAX_KEYS))
-      return
-    const keys = Object.values(named).map(String)
-    this.#received.set(`${kind} ${from}`, {
-      node: from,
+    if (this.#init.options.isOpenNetwork) return
+    if (message.type === 'compare') this.#sendNotices(from)
+    if (message.type === 'failed' && message.failure.code === NOTICE)
+      this.#onNotice(from, message.failure)
+  }
+
+  #sendNotices(to: NodeId): void {
+    for (const { kind, count, isPartial, keys } of this.#own.counts) {
+      // Details are flat, so each key is a field, named by its index.
+      const details = { ...Object.fromEntries(keys.entries()), count, isPartial: Number(isPartial) }
+      const failure = { code: NOTICE, message: kind, details }
+      this.#init.send(to, { type: 'failed', id: 0, failure })
+    }
+  }
+
+  #onNotice(node: NodeId, { message, details = {} }: Failure): void {
+    const kind = STUCK_KINDS.find((one) => one === message)
+    const { count, isPartial, ...keys } = details
+    const isCount = typeof count === 'number' && count >= 1 && count <= MAX_KEYS
+    if (kind === undefined || !isCount) return
+    this.#received.set(`${kind} ${node}`, {
+      node,
       kind,
       count,
       isPartial: isPartial === 1,
-      keys,
-      at: now()
+      keys: Object.values(keys).map(String),
+      at: this.#init.now()
     })
   }
 }

@@ -63,6 +63,14 @@ export interface StuckCount {
 
 const NAMED_KEYS = 5
 
+interface MergeOrTick {
+  readonly type: 'merge' | 'timer'
+  readonly key: Key
+  /** Of a tick: where its timer runs. */
+  readonly on?: Timer['on']
+}
+
+/** One way in which one object may be stuck. */
 interface Case {
   readonly key: Key
   readonly kind: StuckKind
@@ -70,11 +78,10 @@ interface Case {
   /** Of a merge or a tick: the last failure. */
   failure: Pick<Stuck, 'code' | 'message'> | undefined
   /** Of a tick: where its timer runs. */
-  readonly on?: Timer['on'] | undefined
-  /** The code with which it was last reported. */
-  reported?: string
-  /** Cancels the next check. */
-  cancel: Cancel
+  readonly on: Timer['on'] | undefined
+  /** The code with which it was last reported. Undefined while it is only suspected. */
+  reportedCode: string | undefined
+  cancelReview: Cancel
 }
 
 /** The cases of one kind. */
@@ -93,7 +100,7 @@ export class StuckObjects {
   readonly #init: BackgroundParts
   readonly #cases = { siblings: new Cases(), merge: new Cases(), timer: new Cases() }
   readonly #deadlines = new Deadlines<Case>()
-  /** The cases that wait for the throttle, to be checked. */
+  /** The cases whose review waits for the throttle. */
   readonly #due = new Set<Case>()
   readonly #lines = new TokenBucket(LINES)
 
@@ -107,43 +114,40 @@ export class StuckObjects {
   onCopy(key: Key, record: ObjectRecord): void {
     for (const kind of STUCK_KINDS) {
       const known = this.#cases[kind].of(key)
-      if (known !== undefined) this.#update(known, record)
+      if (known === undefined) continue
+      if (known.reportedCode !== undefined) this.#reportOrClose(known, record)
+      else if (codeIfStillStuck(known, record, this.#init.wall()) === undefined) this.#close(known)
     }
     const isNew = record.siblings.length > 1 && this.#cases.siblings.of(key) === undefined
     if (isNew && whySiblingsStay(record, this.#init.wall()) !== undefined)
       this.#suspect(key, 'siblings', LASTING_MS)
   }
 
-  /** The index says that the copy has siblings which nothing merges. */
-  onMark(key: Key): void {
+  /** After a start, the index says that the copy has siblings which nothing merges. */
+  onUnmergedAtStart(key: Key): void {
     if (this.#cases.siblings.of(key) === undefined) this.#suspect(key, 'siblings', AFTER_START_MS)
   }
 
+  /** A merge or a tick has succeeded. */
+  onSuccess(event: MergeOrTick): void {
+    const known = this.#cases[event.type].of(event.key)
+    if (known !== undefined && isAbout(known, event)) this.#close(known)
+  }
+
   /**
-   * A merge or a tick has ended.
-   *
-   * @param on where the timer runs. Undefined for a merge
+   * A merge or a tick has failed.
    * @param isFinal the node will not try again
    */
-  attempted(
-    key: Key,
-    on: Timer['on'] | undefined,
-    failure: Failure | undefined,
-    isFinal: boolean
-  ): void {
-    const kind = on === undefined ? 'merge' : 'timer'
-    const known = this.#cases[kind].of(key)
-    // An object may have timers of both sorts, and the success of one says nothing about the other.
-    if (known !== undefined && known.on !== on) return
-    if (failure === undefined) return known && this.#close(known)
-    const failing = known ?? this.#suspect(key, kind, LASTING_MS, on)
-    if (failing === undefined) return
-    failing.failure = {
-      code: failure.code.slice(0, STUCK_CODE_CHARACTERS),
-      message: failure.message.slice(0, STUCK_MESSAGE_CHARACTERS).toWellFormed()
+  onFailure(event: MergeOrTick, { code, message }: Failure, isFinal: boolean): void {
+    const { key, type, on } = event
+    const known = this.#cases[type].of(key) ?? this.#suspect(key, type, LASTING_MS, on)
+    if (known === undefined || !isAbout(known, event)) return
+    known.failure = {
+      code: code.slice(0, STUCK_CODE_CHARACTERS),
+      message: message.slice(0, STUCK_MESSAGE_CHARACTERS).toWellFormed()
     }
-    if (failing.reported !== undefined) this.#report(failing, failing.failure.code)
-    else if (isFinal) this.#checkAfter(failing, 0)
+    if (known.reportedCode !== undefined) this.#report(known, known.failure.code)
+    else if (isFinal) this.#scheduleReview(known, 0)
   }
 
   // ── what it reports ──
@@ -155,10 +159,12 @@ export class StuckObjects {
   of(key: Key, record: ObjectRecord): Stuck[] {
     const found = STUCK_KINDS.flatMap((kind) => {
       const known = this.#cases[kind].reported.peek(key)
-      const code = known && this.#diagnose(known, record)
-      return known && code ? { kind, since: known.since, ...known.failure, code } : []
+      if (known === undefined) return []
+      const code = codeIfStillStuck(known, record, this.#init.wall())
+      return code ? { kind, since: known.since, ...known.failure, code } : []
     })
-    return found.length > 0 || !isJudged(key) ? found : this.#oldSiblings(record)
+    if (found.length > 0 || isMergedByHalley(key)) return found
+    return this.#oldSiblings(record)
   }
 
   get counts(): StuckCount[] {
@@ -194,19 +200,20 @@ export class StuckObjects {
     this.advance()
   }
 
-  /** Starts as many checks as the throttle allows. To be called again when it opens. */
+  /** Starts as many reviews as the throttle allows. To be called again when it opens. */
   advance(): void {
     for (const due of this.#due) {
       if (!this.#init.throttle.begin()) return
       this.#due.delete(due)
-      this.#check(due)
+      this.#review(due)
     }
   }
 
-  // ── one case ──
+  // ── the life of a case ──
 
-  #suspect(key: Key, kind: StuckKind, afterMs: Millis, on?: Timer['on']): Case | undefined {
-    if (!isJudged(key)) return undefined
+  /** Opens a case, if there is room for it. */
+  #suspect(key: Key, kind: StuckKind, reviewAfterMs: Millis, on?: Timer['on']): Case | undefined {
+    if (isMergedByHalley(key)) return undefined
     const cases = this.#cases[kind]
     if (cases.suspected.size >= MAX_KEYS) {
       cases.hasOverflowed = true
@@ -218,87 +225,81 @@ export class StuckObjects {
       since: Math.floor(this.#init.wall()),
       failure: undefined,
       on,
-      cancel: () => {}
+      reportedCode: undefined,
+      cancelReview: () => {}
     }
     cases.suspected.set(key, added)
-    this.#checkAfter(added, afterMs)
+    this.#scheduleReview(added, reviewAfterMs)
     return added
   }
 
-  #checkAfter(known: Case, ms: Millis): void {
-    known.cancel()
-    known.cancel = this.#deadlines.set(this.#init.now() + ms, 'an object may be stuck', known)
+  #scheduleReview(known: Case, afterMs: Millis): void {
+    known.cancelReview()
+    const at = this.#init.now() + afterMs
+    known.cancelReview = this.#deadlines.set(at, 'an object may be stuck', known)
   }
 
-  #check(known: Case): void {
-    const { replica, throttle } = this.#init
+  /** Reads this node's copy, and decides the case by it. */
+  #review(known: Case): void {
     const { key, kind } = known
-    const ending = (step: () => void): void => {
-      if (this.#cases[kind].of(key) === known) step()
-      throttle.ended()
-    }
-    replica.read(key, {
-      refused: () => ending(() => this.#close(known)),
-      onCopy: ({ record }) =>
-        countHomesBefore(this.#init, key, record, (before) =>
-          // The copy of a node that is not a home may be outdated.
-          ending(() =>
-            before === undefined ? this.#close(known) : this.#update(known, record, true)
-          )
-        )
+    this.#readHomeCopy(key, (record) => {
+      // The case may have been closed during the read.
+      if (this.#cases[kind].of(key) === known) {
+        if (record === undefined) this.#close(known)
+        else this.#reportOrClose(known, record)
+      }
+      this.#init.throttle.ended()
     })
   }
 
-  /** @param hasLasted the case is to be reported if the record confirms it */
-  #update(known: Case, record: ObjectRecord, hasLasted = known.reported !== undefined): void {
-    const code = this.#diagnose(known, record)
+  /** Yields no copy if the read fails, or if this node is no home, whose copy may be outdated. */
+  #readHomeCopy(key: Key, done: (record: ObjectRecord | undefined) => void): void {
+    this.#init.replica.read(key, {
+      refused: () => done(undefined),
+      onCopy: ({ record }) =>
+        countHomesBefore(this.#init, key, record, (before) => {
+          const isHome = before !== undefined
+          done(isHome ? record : undefined)
+        })
+    })
+  }
+
+  /** For a case that has lasted long enough to be reported. */
+  #reportOrClose(known: Case, record: ObjectRecord): void {
+    const now = this.#init.wall()
+    const code = codeIfStillStuck(known, record, now)
     if (code === undefined) return this.#close(known)
-    if (!hasLasted) return
     this.#report(known, code)
-    // No write tells of the expiry of a version.
-    const now = this.#init.wall()
-    const expiresAt = Math.min(
-      ...liveSiblings(record, now).flatMap((version) => version.expiresAt ?? [])
-    )
-    if (expiresAt < Number.POSITIVE_INFINITY) this.#checkAfter(known, expiresAt - now)
+    // The expiry of a version may end the case, and causes no write.
+    const expiries = liveSiblings(record, now).flatMap((version) => version.expiresAt ?? [])
+    const firstExpiry = Math.min(...expiries)
+    if (firstExpiry < Number.POSITIVE_INFINITY) this.#scheduleReview(known, firstExpiry - now)
   }
 
-  /** The code of the case, or undefined if the record shows that it is over. */
-  #diagnose({ kind, since, failure, on }: Case, record: ObjectRecord): string | undefined {
-    const now = this.#init.wall()
-    if (kind === 'merge') return needsMerge(record, now) ? failure?.code : undefined
-    const versions = activeSiblings(record, now)
-    if (kind === 'timer') {
-      // The tick of a replica does not move its timer, so only the next attempt ends that case.
-      const isOverdue = (timer: Timer): boolean => timer.on === on && timer.due <= since
-      return versions.some(({ timers }) => timers?.some(isOverdue)) ? failure?.code : undefined
-    }
-    const code = whySiblingsStay(record, now)
-    // A busy value may always have siblings, although its clients resolve each of them at once.
-    const areAllNew = versions.every(({ writtenAt }) => writtenAt > since)
-    return code === 'NO_CODE' && areAllNew ? undefined : code
-  }
-
+  /** Counts the case as reported, and writes a line to the object's log if the code is new. */
   #report(known: Case, code: string): void {
     const { key, kind, since } = known
-    if (known.reported === code) return
+    if (known.reportedCode === code) return
     const cases = this.#cases[kind]
-    const oldest =
-      known.reported === undefined && cases.reported.size >= MAX_KEYS && cases.reported.shift()
-    if (oldest) {
-      this.#close(oldest[1])
-      cases.hasOverflowed = true
-    }
-    known.reported = code
+    if (known.reportedCode === undefined) this.#makeRoom(cases)
+    known.reportedCode = code
     cases.suspected.delete(key)
     cases.reported.set(key, known)
     if (this.#lines.take(this.#init.now()))
       this.#init.emit({ type: 'stuck', key, stuck: { kind, since, code } })
   }
 
+  /** Evicts the oldest reported case, if there are MAX_KEYS. */
+  #makeRoom(cases: Cases): void {
+    if (cases.reported.size < MAX_KEYS) return
+    const [, oldest] = cases.reported.shift() ?? []
+    if (oldest !== undefined) this.#close(oldest)
+    cases.hasOverflowed = true
+  }
+
   #close(known: Case): void {
     const cases = this.#cases[known.kind]
-    known.cancel()
+    known.cancelReview()
     this.#due.delete(known)
     cases.suspected.delete(known.key)
     cases.reported.delete(known.key)
@@ -306,10 +307,31 @@ export class StuckObjects {
   }
 }
 
+/** The code to report, or undefined if the record shows that the case is over. */
+function codeIfStillStuck(known: Case, record: ObjectRecord, now: Millis): string | undefined {
+  const { kind, since, failure, on } = known
+  if (kind === 'merge') return needsMerge(record, now) ? failure?.code : undefined
+  const versions = activeSiblings(record, now)
+  if (kind === 'timer') {
+    // The tick of a replica does not move its timer, so only the next attempt ends that case.
+    const isOverdue = (timer: Timer): boolean => timer.on === on && timer.due <= since
+    return versions.some(({ timers }) => timers?.some(isOverdue)) ? failure?.code : undefined
+  }
+  const code = whySiblingsStay(record, now)
+  // A busy value may always have siblings, although its clients resolve each of them at once.
+  const areAllNew = versions.every(({ writtenAt }) => writtenAt > since)
+  return code === 'NO_CODE' && areAllNew ? undefined : code
+}
+
 /**
- * The entries of an owned key and the buckets of topics are merged by Halley, so no author could
- * repair them.
+ * An object may have timers that run at its primary, and others that run at each replica. A tick of
+ * one sort says nothing about the other.
  */
-function isJudged(key: Key): boolean {
-  return !isOwned(key) && !isBucket(key)
+function isAbout(known: Case, event: MergeOrTick): boolean {
+  return known.on === event.on
+}
+
+/** Owned keys and the buckets of topics are never reported, because no author could fix them. */
+function isMergedByHalley(key: Key): boolean {
+  return isOwned(key) || isBucket(key)
 }
