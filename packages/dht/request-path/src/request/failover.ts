@@ -24,7 +24,7 @@ import type { Replication, ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
 import { isLimit, isNodesOwn, OUT_OF_SERVICE, TROUBLE, unmarked } from './declining.ts'
 import { declinedTrait } from './key-traits.ts'
-import { isInDoubt, type Route } from './route.ts'
+import type { Route } from './route.ts'
 
 interface FailoverInit extends Pick<Parts, 'self' | 'traits' | 'limits'> {
   readonly options: Pick<ReplicationOptions, 'quorum' | 'requestTimeoutMs'>
@@ -67,6 +67,7 @@ export class Failover {
 
   /** The node that was asked has answered with a failure. */
   failed(route: Route, by: NodeId, marked: Failure): Decision {
+    const { failures } = route
     const { failure, mark, cleared } = unmarked(marked)
     const isDecline = mark !== undefined
     if (route.state === 'permitted') {
@@ -77,8 +78,8 @@ export class Failover {
     }
     // A node whose disk has failed may have sent copies to others before.
     if (failure.code === 'STORAGE_FAILED') {
-      if (!isDecline) route.mayHaveRun = true
-      if (failure.details?.outcome !== undefined) route.isOutcomeUnknown = true
+      if (!isDecline) failures.mayHaveRun = true
+      if (failure.details?.outcome !== undefined) failures.isOutcomeUnknown = true
     }
 
     if (route.state === 'serving' && (isDecline || ORIGIN_FAILURES.has(failure.code)))
@@ -86,18 +87,18 @@ export class Failover {
     const decider = failure.code === 'NO_REPLICA' ? failure.details?.decides : undefined
     if (typeof decider === 'string') return this.#redirected(route, decider, failure)
 
-    route.refusers = [...route.refusers, by]
+    failures.refusers = [...failures.refusers, by]
     if (OUT_OF_SERVICE.has(failure.code)) {
-      if (route.declines === 0) route.refusal = failure
+      if (failures.declines === 0) failures.refusal = failure
       return { do: 'ask next' }
     }
 
     // A first attempt that its retry has overtaken must not go on to a node that might miss the
     // retry's receipt.
     if (isDoubt(failure) && !route.caller.attempt?.elapsedMs) return refuse(route, failure)
-    if (cleared !== undefined) route.cleared = [...route.cleared, [by, cleared]]
+    if (cleared !== undefined) failures.cleared = [...failures.cleared, [by, cleared]]
     // The node may have run an attempt after the one whose refusal a later node remembers.
-    if (cleared === undefined && isDoubt(failure)) route.isOutcomeUnknown = true
+    if (cleared === undefined && isDoubt(failure)) failures.isOutcomeUnknown = true
 
     const hasDoneNothing = isDecline || isDoubt(failure) || isHarmless(route, failure)
     return hasDoneNothing
@@ -106,11 +107,12 @@ export class Failover {
   }
 
   #originFailed(route: Route, failure: Failure, mark: string | undefined): Decision {
+    const { failures } = route
     const { traits, replication } = this.#init
     // If the key's handlers need their coordinator, later requests go there at once.
     if (failure.code === HEDGE_DECLINED) traits.set(route.request.key, declinedTrait(route.request))
-    else route.refusal = failure
-    if (mark !== TROUBLE) route.mark = mark
+    else failures.refusal = failure
+    if (mark !== TROUBLE) failures.declineMark = mark
     replication.counts.add('directDeclined')
     return { do: 'ask first' }
   }
@@ -119,11 +121,12 @@ export class Failover {
   // request goes there even if this node considers it down, but only once: the other node may be
   // wrong.
   #redirected(route: Route, decider: NodeId, failure: Failure): Decision {
-    route.refusal ??= failure
-    if (route.refusers.includes(decider))
-      return this.#declined(route, decider, route.refusal, TROUBLE)
-    if (route.wasRedirected || !route.list.includes(decider)) return refuse(route, failure)
-    route.wasRedirected = true
+    const { failures } = route
+    failures.refusal ??= failure
+    if (failures.refusers.includes(decider))
+      return this.#declined(route, decider, failures.refusal, TROUBLE)
+    if (failures.redirects > 0 || !route.list.includes(decider)) return refuse(route, failure)
+    failures.redirects++
     return { do: 'ask next', redirect: decider }
   }
 
@@ -132,14 +135,15 @@ export class Failover {
    * are asked.
    */
   #declined(route: Route, by: NodeId, failure: Failure, mark: string): Decision {
+    const { failures } = route
     const { self, limits, options } = this.#init
-    const mayHaveTakenEffect = isDoubt(failure) || route.refusal?.details?.outcome !== undefined
-    if (tellsMore(failure, route.refusal)) route.refusal = failure
-    if (mayHaveTakenEffect) route.refusal &&= withUnknownOutcome(route.refusal)
-    if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
-    route.declines++
+    const mayHaveTakenEffect = isDoubt(failure) || failures.refusal?.details?.outcome !== undefined
+    if (tellsMore(failure, failures.refusal)) failures.refusal = failure
+    if (mayHaveTakenEffect) failures.refusal &&= withUnknownOutcome(failures.refusal)
+    if (mark !== TROUBLE || failures.declineMark === undefined) failures.declineMark = mark
+    failures.declines++
 
-    const refusal = route.refusal ?? this.#unreachable(route)
+    const refusal = failures.refusal ?? this.#unreachable(route)
     // Fallbacks are asked too if one of them may have higher limits, or may remember the earlier
     // attempt.
     const homes = Math.max(2, options.quorum.n)
@@ -147,13 +151,13 @@ export class Failover {
     // Another node with the same limits as this one has refused. The nodes are then taken to be
     // alike, so the rest would refuse too.
     const peerHasOwnLimits = mark === limits && by !== self
-    if (route.declines >= maxDeclines || peerHasOwnLimits) return refuse(route, refusal)
+    if (failures.declines >= maxDeclines || peerHasOwnLimits) return refuse(route, refusal)
     return { do: 'ask next' }
   }
 
   /** The failure of a request for which no coordinator is left. */
   exhausted(route: Route): Failure {
-    return failureForClient(route, route.refusal ?? this.#unreachable(route))
+    return failureForClient(route, route.failures.refusal ?? this.#unreachable(route))
   }
 
   /**
@@ -161,9 +165,10 @@ export class Failover {
    * more than a timeout would.
    */
   timedOut(route: Route): Failure {
-    if (route.declines > 0 && route.refusal !== undefined && route.state !== 'permitted') {
-      route.mayHaveRun = true
-      return failureForClient(route, route.refusal)
+    const { failures } = route
+    if (failures.declines > 0 && failures.refusal !== undefined && route.state !== 'permitted') {
+      failures.mayHaveRun = true
+      return failureForClient(route, failures.refusal)
     }
     const allowed = this.#init.options.requestTimeoutMs
     const tried = route.tried.size
@@ -196,7 +201,7 @@ function refuse(route: Route, failure: Failure): Decision {
  * coordinator may still write.
  */
 function failureForClient(route: Route, failure: Failure): Failure {
-  if (!isInDoubt(route)) return failure
+  if (!route.isInDoubt) return failure
   if (INCONCLUSIVE.has(failure.code))
     return effectOf(failure) === 'unknown' ? failure : withUnknownOutcome(failure)
   const message = `one coordinator failed, and may or may not have made the write; the next one refused it with ${failure.code}`

@@ -41,9 +41,9 @@ import type { Check, PreferenceList, Replication, ReplicationOptions } from '@ha
 import type { Parts } from '../parts.ts'
 import { DeclineStreaks } from './decline-streaks.ts'
 import { type Decision, Failover } from './failover.ts'
-import { type OriginView, plan } from './plan.ts'
+import { type Delivery, type OriginView, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
-import { isInDoubt, newRoute, type Route, replaceList } from './route.ts'
+import { Route } from './route.ts'
 
 export interface OriginInit
   extends Pick<Parts, 'self' | 'traits' | 'limits' | 'now' | 'broken' | 'took'> {
@@ -150,24 +150,20 @@ export class Origin {
   start(id: number, request: ClientRequest, given: Caller): void {
     const { now, options, replication } = this.#init
     const caller = this.#withSerial(request, given)
-    const until = now() + options.requestTimeoutMs
-    const cancelTimeout = this.#deadlines.set(until, 'request times out', { id, what: 'timeout' })
-    const wasJoining = this.#init.isJoining?.() === true
-    const route = newRoute({
-      id,
-      request,
-      caller,
-      startedAt: now(),
-      until,
-      wasJoining,
-      cancelTimeout
-    })
+    const route = new Route(id, request, caller, now(), options.requestTimeoutMs)
+    const due = { id, what: 'timeout' } as const
+    route.cancelTimeout = this.#deadlines.set(route.timesOutAt, 'request times out', due)
+    route.wasLocatedWhileJoining = this.#isJoining()
     this.#routes.set(id, route)
     if (request.op === 'get' && request.ownCopy) return this.#readOwnCopy(route, request)
     replication.nodesOf(request.key, now(), (list) => {
       route.list = list
       if (route.state === 'locating') this.#tryNext(route)
     })
+  }
+
+  #isJoining(): boolean {
+    return this.#init.isJoining?.() === true
   }
 
   // Two coordinators may both write a put with a context. The serial shows that their versions are
@@ -198,32 +194,40 @@ export class Origin {
    * @param redirect the coordinator that the previous one has named
    */
   #tryNext(route: Route, after?: 'silence' | 'refusal', redirect?: NodeId): void {
-    const { id, request } = route
-    const { self, replication, serve, took, now } = this.#init
+    const { replication, took } = this.#init
     // The request may have begun with an old preference list that was being refreshed, so the
     // latest one is taken.
     if (after !== undefined)
-      route.list = replication.shared.preferences.latest(request.key) ?? route.list
-    const delivery = plan(route, this.#view, redirect)
-    const isRestricted = delivery !== undefined && 'isRestricted' in delivery
-    if (isRestricted && this.#streaks.predict(route) === 'skip') {
-      route.triedItself = true
-      return this.#tryNext(route, after, redirect)
-    }
-    // After a decline, nodes that are down are not tried. The client gets the refusal instead.
-    const isHopeless =
-      route.declines > 0 &&
-      delivery !== undefined &&
-      'to' in delivery &&
-      this.#view.isDown(delivery.to)
-    if (delivery === undefined || isHopeless)
-      return this.#fail(route, this.#failover.exhausted(route))
+      route.list = replication.shared.preferences.latest(route.request.key) ?? route.list
+    const delivery = this.#chooseWay(route, redirect)
+    if (delivery === undefined) return this.#fail(route, this.#failover.exhausted(route))
 
     if (route.grants > 0)
       this.#init.broken('a coordinator was asked although another one has permission')
     took(delivery.via)
     if (after !== undefined)
       replication.counts.add(after === 'refusal' ? 'movedOnRefusal' : 'movedOnSilence')
+    this.#deliver(route, delivery)
+  }
+
+  /** The next way that is worth trying, or undefined if none is left. */
+  #chooseWay(route: Route, redirect: NodeId | undefined): Delivery | undefined {
+    const delivery = plan(route, this.#view, redirect)
+    if (delivery === undefined) return undefined
+    if ('isRestricted' in delivery && this.#streaks.predict(route) === 'skip') {
+      route.triedItself = true
+      return this.#chooseWay(route, redirect)
+    }
+    // After a decline, nodes that are down are not tried. The client gets the refusal instead.
+    if (route.failures.declines > 0 && 'to' in delivery && this.#view.isDown(delivery.to))
+      return undefined
+    return delivery
+  }
+
+  #deliver(route: Route, delivery: Delivery): void {
+    const { id, request } = route
+    const { self, replication, serve, now } = this.#init
+    const isRestricted = 'isRestricted' in delivery
     route.check = undefined
     route.asked = 'to' in delivery ? delivery.to : self
     if (isRestricted) {
@@ -256,7 +260,7 @@ export class Origin {
   #forward(route: Route, to: NodeId, knows?: CausalHistory): void {
     if (route.asked !== to) return
     const { replication, options, now } = this.#init
-    const { id, request, until, check } = route
+    const { id, request, timesOutAt, check } = route
     replication.counts.add('handedOver')
     replication.shared.rpcs.ask(
       to,
@@ -280,7 +284,7 @@ export class Origin {
           else this.answered(id, to, answer.response)
         },
         unanswered: () => this.#unanswered(route, to),
-        confirm: () => (this.permits(id, to) ? until : undefined)
+        confirm: () => (this.permits(id, to) ? timesOutAt : undefined)
       }
     )
     route.cancelWait()
@@ -291,15 +295,16 @@ export class Origin {
   // The caller, with the retry's age updated: the coordinator needs it (receipts.ts). After a pause
   // of this node the age is unknown, and counts as infinite.
   #callerOf(route: Route): Caller {
-    const { startedAt, mark, cleared } = route
+    const { startedAt } = route
+    const { declineMark, cleared } = route.failures
     const mayHaveWaited = startedAt < this.#backlogUntil
     let caller = aged(
       route.caller,
       mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt
     )
-    if (mark !== undefined) caller = { ...caller, declined: mark }
+    if (declineMark !== undefined) caller = { ...caller, declined: declineMark }
     if (cleared.length > 0) caller = { ...caller, cleared }
-    return isInDoubt(route) ? { ...caller, isInDoubt: true } : caller
+    return route.isInDoubt ? { ...caller, isInDoubt: true } : caller
   }
 
   // ── asking, when the coordinator is late ──
@@ -378,7 +383,7 @@ export class Origin {
     const route = this.#routes.get(id)
     if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
     // After a pause of this node, the question may be handled before the overdue timeout.
-    if (this.#init.now() >= route.until) {
+    if (this.#init.now() >= route.timesOutAt) {
       this.#timeOut(route)
       return false
     }
@@ -414,10 +419,10 @@ export class Origin {
   #unanswered(route: Route, by: NodeId): void {
     if (route.asked !== by) return
     if (route.state !== 'permitted') {
-      route.mayHaveRun = true
+      route.failures.mayHaveRun = true
       return this.#tryNext(route, 'silence')
     }
-    if (this.#init.now() >= route.until) return this.#timeOut(route)
+    if (this.#init.now() >= route.timesOutAt) return this.#timeOut(route)
     const message =
       'the coordinator was lost while it wrote; the write may or may not have been made'
     this.#fail(route, { code: 'TIMEOUT', message })
@@ -437,11 +442,11 @@ export class Origin {
    * Fails the request, unless it has had no effect and a better preference list may still save it.
    */
   #fail(route: Route, failure: Failure): void {
-    const { now, isJoining } = this.#init
-    const mayRepeat = route.state !== 'permitted' && !route.mayHaveRun && now() < route.until
-    const shouldLookUp = !route.wasRelocated && showsOutdatedList(failure, route.list)
+    const hasHadNoEffect = route.state !== 'permitted' && !route.failures.mayHaveRun
+    const mayRepeat = hasHadNoEffect && this.#init.now() < route.timesOutAt
+    const shouldLookUp = !route.hasLookedUpAgain && showsOutdatedList(failure, route.list)
     const lacksReplicas = failure.code === 'READ_QUORUM_UNMET' || failure.code === 'NO_REPLICA'
-    const shouldAwaitJoin = lacksReplicas && (route.wasJoining || isJoining?.() === true)
+    const shouldAwaitJoin = lacksReplicas && (route.wasLocatedWhileJoining || this.#isJoining())
     if (!mayRepeat || !(shouldLookUp || shouldAwaitJoin)) return this.#giveUp(route, failure)
 
     route.state = 'locating'
@@ -451,7 +456,7 @@ export class Origin {
   }
 
   #giveUp(route: Route, failure: Failure): void {
-    const isMisleading = route.isOutcomeUnknown && effectOf(failure) !== 'unknown'
+    const isMisleading = route.failures.isOutcomeUnknown && effectOf(failure) !== 'unknown'
     this.#finish(route, {
       ok: false,
       failure: isMisleading ? withUnknownOutcome(failure) : failure
@@ -470,7 +475,7 @@ export class Origin {
   // ── locating again ──
 
   #lookUpAgain(route: Route, failure: Failure): void {
-    route.wasRelocated = true
+    route.hasLookedUpAgain = true
     this.#init.replication.shared.preferences.findAnew(route.request.key, (list) => {
       if (route.state !== 'locating') return
       if (isSameList(list, route.list)) this.#fail(route, failure)
@@ -483,13 +488,14 @@ export class Origin {
    * the client gets the failure.
    */
   #awaitJoin(route: Route, failure: Failure): void {
-    const { replication, isJoining, now } = this.#init
-    const { id, request, until } = route
+    const { replication, now } = this.#init
+    const { id, request, timesOutAt } = route
     replication.nodesOf(request.key, now(), (list) => {
       if (route.state !== 'locating') return
-      route.wasJoining = isJoining?.() === true
-      if (!route.wasJoining || !isSameList(list, route.list)) return this.#restart(route, list)
-      if (now() + JOIN_POLL_MS >= until) return this.#giveUp(route, failure)
+      route.wasLocatedWhileJoining = this.#isJoining()
+      if (!route.wasLocatedWhileJoining || !isSameList(list, route.list))
+        return this.#restart(route, list)
+      if (now() + JOIN_POLL_MS >= timesOutAt) return this.#giveUp(route, failure)
       route.cancelWait()
       const due = { id, what: 'join', failure } as const
       route.cancelWait = this.#deadlines.set(now() + JOIN_POLL_MS, 'this node may have joined', due)
@@ -497,7 +503,7 @@ export class Origin {
   }
 
   #restart(route: Route, list: PreferenceList): void {
-    replaceList(route, list)
+    route.replaceList(list)
     this.#tryNext(route)
   }
 

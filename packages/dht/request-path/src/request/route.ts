@@ -1,6 +1,7 @@
-// The state of a request at its origin, the node that the client asked. origin.ts advances it, and
-// failover.ts records the failures of its coordinators.
-import type { Caller, Cancel, Failure, Millis, NodeId } from '@halley/model'
+// The state of a request at its origin, the node that the client asked. origin.ts advances the
+// `Route`, and draws its states. failover.ts keeps its `Failures`, which stay empty if the first
+// node serves the request.
+import type { Caller, Cancel, ClientRequest, Failure, Millis, NodeId } from '@halley/model'
 import type { Check, PreferenceList } from '@halley/replication'
 import { mayWriteUnasked } from './permission.ts'
 import type { Progress } from './plan.ts'
@@ -16,119 +17,102 @@ type RouteState =
   | 'permitted'
   | 'answered'
 
-export interface Route extends Progress {
+// Every request has a route, so all share these initial values.
+const NONE: readonly never[] = []
+const NO_DEADLINE: Cancel = () => {}
+
+export class Route implements Progress {
   readonly id: number
+  readonly request: ClientRequest
+  readonly caller: Caller
   readonly startedAt: Millis
-  /** When it fails with TIMEOUT. */
-  readonly until: Millis
-  state: RouteState
+  readonly timesOutAt: Millis
+  state: RouteState = 'locating'
+
+  // ── locating ──
+
+  /** The key's homes, followed by their fallbacks. */
+  list: PreferenceList = NONE
+  /** A list that seems outdated is looked up again, but only once. */
+  hasLookedUpAgain = false
+  /** A node that is still joining the network may not know the key's homes yet. */
+  wasLocatedWhileJoining = false
+
+  // ── serving, asking ──
+
   /** The only node whose answer counts now. */
   asked: NodeId | undefined
-  /**
-   * Present while the coordinator may reply from its own copy, which other homes have to confirm.
-   */
+  /** The coordinators that were asked. */
+  readonly tried = new Set<NodeId>()
+  /** The origin tries to serve a request itself at most once. */
+  triedItself = false
+  /** Of a checked get (plan.ts): asks the other homes to confirm the coordinator's reply. */
   check: Check | undefined
-  list: PreferenceList
-  /** Whether the key was looked up a second time, because the list seemed outdated. */
-  wasRelocated: boolean
-  /** Whether this node was joining when it looked up `list`. */
-  wasJoining: boolean
-  triedItself: boolean
-  readonly tried: Set<NodeId>
-  /** Whether the request has followed one coordinator's advice to ask another. */
-  wasRedirected: boolean
-  /** What the client is told if no further node serves it. */
-  refusal: Failure | undefined
-  /** The coordinators that have refused it. */
-  refusers: readonly NodeId[]
-  /**
-   * How many of them have declined: they failed for a reason of their own, and did nothing
-   * (declining.ts).
-   */
-  declines: number
-  /** The kind of that reason, which the next coordinator is told. */
-  mark: string | undefined
-  /**
-   * Those that have declined this retry, and have run none of its earlier attempts. Later
-   * coordinators need not doubt because of them (receipts.ts).
-   */
-  cleared: NonNullable<Caller['cleared']>
-  /**
-   * A node that was asked earlier fell silent, or its disk failed after it may have sent copies.
-   */
-  mayHaveRun: boolean
-  /** A node that declined has said that the request may take effect all the same. */
-  isOutcomeUnknown: boolean
-  /**
-   * How often permission was granted, and not given back. It is counted apart from `state`, for
-   * assertions.
-   */
-  grants: number
-  readonly cancelTimeout: Cancel
-  /**
-   * Cancels the one other deadline: that of the next ping, or of the wait for a handshake or for
-   * the join.
-   */
-  cancelWait: Cancel
-}
+  readonly failures = new Failures()
+  /** The permissions to write that are in force. Assertions check that there is at most one. */
+  grants = 0
 
-type RouteStart = Pick<
-  Route,
-  'id' | 'request' | 'caller' | 'startedAt' | 'until' | 'wasJoining' | 'cancelTimeout'
->
+  // ── deadlines ──
 
-export function newRoute({
-  id,
-  request,
-  caller,
-  startedAt,
-  until,
-  wasJoining,
-  cancelTimeout
-}: RouteStart): Route {
-  return {
-    id,
-    request,
-    caller,
-    startedAt,
-    until,
-    state: 'locating',
-    asked: undefined,
-    check: undefined,
-    list: [],
-    wasRelocated: false,
-    wasJoining,
-    triedItself: false,
-    tried: new Set(),
-    wasRedirected: false,
-    refusal: undefined,
-    refusers: [],
-    declines: 0,
-    mark: undefined,
-    cleared: [],
-    mayHaveRun: false,
-    isOutcomeUnknown: false,
-    grants: 0,
-    cancelTimeout,
-    cancelWait: () => {}
+  cancelTimeout = NO_DEADLINE
+  /** Cancels the one other deadline: the next ping, or the next check whether the join is over. */
+  cancelWait = NO_DEADLINE
+
+  constructor(id: number, request: ClientRequest, caller: Caller, now: Millis, timeoutMs: Millis) {
+    this.id = id
+    this.request = request
+    this.caller = caller
+    this.startedAt = now
+    this.timesOutAt = now + timeoutMs
+  }
+
+  /** Whether a coordinator that the origin has given up on may still make the write. */
+  get isInDoubt(): boolean {
+    return this.failures.mayHaveRun && mayWriteUnasked(this.request)
+  }
+
+  /** Starts over with a new preference list. */
+  replaceList(list: PreferenceList): void {
+    this.list = list
+    this.tried.clear()
+    this.failures.forgetRefusals()
   }
 }
 
 /**
- * Gives the route a new preference list. What the nodes of the outdated one have said does not
- * count against these.
+ * What the origin has learnt from the nodes that did not serve the request. A node "declines" if it
+ * fails for a reason of its own, and has done nothing (declining.ts).
  */
-export function replaceList(route: Route, list: PreferenceList): void {
-  route.list = list
-  route.tried.clear()
-  route.refusal = undefined
-  route.refusers = []
-  route.declines = 0
-  route.cleared = []
-  route.wasRedirected = false
-}
+class Failures {
+  // ── refusals, by the nodes of the current list ──
 
-/** Whether a coordinator that the origin has given up on may still make the write. */
-export function isInDoubt({ mayHaveRun, request }: Route): boolean {
-  return mayHaveRun && mayWriteUnasked(request)
+  /** What the client is told if no further node serves it. */
+  refusal: Failure | undefined
+  refusers: readonly NodeId[] = NONE
+  /** How many of the refusals were declines. */
+  declines = 0
+  /** How often the origin has followed a coordinator's advice to ask another. */
+  redirects = 0
+  /**
+   * The nodes that have declined this retry, and have run none of its earlier attempts. The next
+   * coordinator is told, so that it can rule them out (receipts.ts).
+   */
+  cleared: NonNullable<Caller['cleared']> = NONE
+
+  // ── what stays true with a new list ──
+
+  /** Why a node has declined. The next coordinator is told. */
+  declineMark: string | undefined
+  /** A node fell silent, or its disk failed after it may have sent copies. */
+  mayHaveRun = false
+  /** A node that refused has said that the request may take effect all the same. */
+  isOutcomeUnknown = false
+
+  forgetRefusals(): void {
+    this.refusal = undefined
+    this.refusers = NONE
+    this.declines = 0
+    this.redirects = 0
+    this.cleared = NONE
+  }
 }

@@ -233,7 +233,7 @@ const REQUESTS: readonly Mutation[] = [
     what: 'passes a refusal on although an earlier coordinator may write',
     caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/request-path/src/request/failover.ts',
-    find: 'if (!isInDoubt(route)) return failure',
+    find: 'if (!route.isInDoubt) return failure',
     replace: 'return failure'
   }
 ]
