@@ -1,19 +1,14 @@
 // Asks all Raft groups a question about an index, and merges the answers. Each node that is known
 // to lead some groups gets one request. A group for which that node cannot answer is asked
 // separately, so that the router looks for its leader. If any group does not answer, the question
-// fails. Only a question for the status leaves out the groups that refuse this node. A watch is a
-// long poll that compares stamps. A group's stamp is a number that changes whenever its part of the
-// index does, and 0 stands for unknown.
+// fails. Only a question for the status leaves out the groups that refuse this node.
+//
+// A watch is a long poll that compares stamps. A group's stamp is a number that changes whenever
+// its part of the index does, and 0 stands for unknown.
 import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
-import {
-  type AnyIndexQuestion,
-  EMPTY_ANSWER,
-  type IndexAnswer,
-  type IndexResult,
-  type PartialAnswer
-} from './format.ts'
-import { distinctVersions, lowestRival, merged, NAMED_FAILURES } from './reads.ts'
+import type { AnyIndexQuestion, IndexAnswer, IndexResult } from './format.ts'
+import { mergeResults } from './merge.ts'
 import type { IndexServer } from './server.ts'
 
 export function askAllGroups(
@@ -43,10 +38,11 @@ export function askAllGroups(
   }
 
   const endIfAnswered = (): void => {
-    if (cancels.size > 0 && !(hasChanged && urgent === 0)) return
+    const isWatchOver = hasChanged && urgent === 0
+    if (cancels.size > 0 && !isWatchOver) return
     refused.sort((a, b) => a - b)
     end({
-      ...joined(question, results),
+      ...mergeResults(question, results),
       all: count,
       stamps,
       ...(refused.length > 0 && { refused })
@@ -76,17 +72,7 @@ export function askAllGroups(
           return endIfAnswered()
         }
         if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
-        const isAsked = (group: number): boolean => groups.includes(group)
-        // A follow-up request must cover fewer groups or entries, so that a faulty node cannot
-        // cause an endless loop.
-        const isProgress =
-          outcome.rest.length < groups.length || (outcome.resume ?? '') > (resume ?? '')
-        if (
-          outcome.missed.includes(groups[0] as number) ||
-          ![...outcome.missed, ...outcome.rest].every(isAsked) ||
-          !isProgress
-        )
-          return end(MALFORMED)
+        if (!isWellFormed(outcome, groups, resume)) return end(MALFORMED)
         results.push(outcome)
         if (question.op === 'watch')
           for (const [at, group] of groups.entries()) {
@@ -116,30 +102,20 @@ function isRefusal(outcome: Outcome): boolean {
   )
 }
 
-function joined(question: AnyIndexQuestion, results: readonly IndexResult[]): PartialAnswer {
-  const versions = distinctVersions(results.map((result) => result.versions))
-  const answer = {
-    ...EMPTY_ANSWER,
-    stalled: results.find(({ stalled }) => stalled)?.stalled,
-    ...(versions && { versions }),
-    ...lowestRival(results.flatMap(({ rival }) => rival ?? []))
-  }
-  for (const result of results)
-    for (const name of ['ready', 'count', 'unindexed', 'scanned', 'bytes'] as const)
-      answer[name] += result[name]
-  const lists = results.map(({ entries }) => entries)
-  if (question.op !== 'page') return { ...answer, entries: lists.flat().slice(0, NAMED_FAILURES) }
-  const { entries, hasMore } = merged(lists, question.span.reverse === true, question.limit)
-  // A node whose answer has ended early may have further entries right after its last one.
-  const ends = new Set(
-    results.flatMap((result) => (result.hasMore ? result.entries.slice(-1) : []))
-  )
-  const end = entries.findIndex((entry) => ends.has(entry))
-  return {
-    ...answer,
-    entries: end < 0 ? entries : entries.slice(0, end + 1),
-    hasMore: hasMore || ends.size > 0
-  }
+/**
+ * Whether a node's answer is about the groups that it was asked about. The requests that follow it
+ * must also cover fewer groups or entries, so that a faulty node cannot cause an endless loop.
+ */
+function isWellFormed(
+  result: IndexResult,
+  groups: readonly number[],
+  resume: string | undefined
+): boolean {
+  const { missed, rest } = result
+  const isAsked = (group: number): boolean => groups.includes(group)
+  const hasAdvanced = rest.length < groups.length || (result.resume ?? '') > (resume ?? '')
+  const hasServedFirst = !missed.some((group) => group === groups[0])
+  return hasServedFirst && hasAdvanced && missed.every(isAsked) && rest.every(isAsked)
 }
 
 const MALFORMED: Failure = {

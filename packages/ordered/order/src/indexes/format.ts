@@ -237,6 +237,10 @@ const SUMS = struct({
    */
   ready: whole(0, MAX_GROUPS),
   count: COUNTER,
+  /**
+   * The instances that the index cannot hold. If the request has `types`, it includes those whose
+   * keys have other types.
+   */
   unindexed: COUNTER,
   scanned: COUNTER,
   bytes: COUNTER,

@@ -1,226 +1,219 @@
-// Answers a question about an index from the groups that one node leads, and merges the pages of
-// several groups or nodes.
+// Reads an index in the groups that one node leads. Each question has its function: the status, a
+// page, a count, or the rivals for a unique key. server.ts decides when it is safe to read.
 //
-// A slot is one build of an index in one group, and a position is the key of an entry in it. An
-// answer's `ready` counts the groups whose build is complete: a page or a count means nothing
-// unless all are. `unindexed` counts the instances that the index cannot hold. If the request has
-// the key's `types`, it includes those with a value of another type, which the slot's census knows.
-// An unfinished count names its remaining groups as `rest`, and may name a position in the first of
-// them as `resume`. A span is the positions between `after` and `before`; `spans` are the parts of
-// it that a page wants.
-
+// Each group stores its part of the index in a slot, with the entries sorted by their keys, which
+// are called positions. A span is a range of positions. format.ts has the layout and the answers.
 import { expiryOfEntry, isInSpan, type KeyTypes, mistypedField } from '@halley/class-model'
-import { type ClassVersion, type Span, unlessInvalid } from '@halley/model'
-import { changeBytes, type Pair } from '../disk/journal.ts'
+import { type Span, unlessInvalid } from '@halley/model'
+import type { Pair } from '../disk/journal.ts'
 import {
   EMPTY_ANSWER,
   ENTRIES,
   FAILURES,
   type IndexRequest,
   type IndexResult,
-  NAMED_VERSIONS,
   type PartialAnswer,
   type RivalsQuestion
 } from './format.ts'
 import type { GroupIndexes, Slot } from './group-indexes.ts'
+import { distinctVersions, lowestRival, mergeSorted, NAMED_FAILURES } from './merge.ts'
 
 /** One group's part of an index. */
 export interface Source {
   readonly group: number
   readonly indexes: GroupIndexes
+  /** Undefined until the group begins to build the index. */
   readonly slot: Slot | undefined
 }
 
-type Built = Source & { readonly slot: Slot }
+type ReadySource = Source & { readonly slot: Slot }
 
-/** A page ends early at this size, so that it fits into the value that a query function gets. */
-const PAGE_BYTES = 512 * 1024
+/** An unfinished count also says where it continues. */
+type Answer = PartialAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>>
 
-/**
- * A count lets other work run after this many entries, at the end of a group if that comes soon
- * enough.
- */
-const COUNTED = { least: 4_000, most: 16_000 }
+/** A count lets other work run once it has read this many entries, before the next group. */
+const COUNT_SOFT_LIMIT = 4_000
 
-/** Instances that a status names as not indexed. */
-export const NAMED_FAILURES = 20
+/** At this many, it stops even within a group. */
+const COUNT_HARD_LIMIT = 16_000
 
 const EVERYTHING: Span = { after: '', before: '\xff' }
 
-export function answerFrom(
-  sources: readonly Source[],
-  { question, resume, types, spans }: IndexRequest
-): PartialAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>> {
-  const built = sources.filter((source): source is Built => source.slot?.head.state === 'ready')
-  const sum = (of: (slot: Slot) => number): number =>
-    sources.reduce((all, { slot }) => all + (slot ? of(slot) : 0), 0)
-  const versions =
-    types &&
-    distinctVersions(
-      sources.map(({ slot }) => (slot?.census.isComplete ? slot.census.versions : undefined))
-    )
-  const answer = {
-    ...EMPTY_ANSWER,
-    ready: built.length,
-    unindexed: sum((slot) => unindexedIn(slot, types)),
-    ...(versions && { versions })
-  }
-  if (question.op === 'status')
-    return {
-      ...answer,
-      count: sum(({ totals }) => totals.entries),
-      bytes: sum(({ totals }) => totals.bytes),
-      scanned: sum(({ head }) => head.scanned),
-      stalled: sources.find(({ slot }) => slot?.stalled)?.slot?.stalled,
-      entries: sources.values().flatMap(failuresOf).take(NAMED_FAILURES).toArray()
-    }
-  if (!('span' in question) || built.length < sources.length) return answer
-  const damaged = new Set<Built>()
-  const scan = (source: Built, span: Span) => {
-    const { indexes, slot } = source
-    if (question.op === 'count')
-      return liveEntries(source, indexes.scan(slot, ENTRIES, span), damaged)
-    return liveEntries(
-      source,
-      spans ? entriesIn(source, span, spans) : indexes.page(slot, span),
-      damaged
-    )
-  }
+export function readIndex(sources: readonly Source[], request: IndexRequest): Answer {
+  const { question, types } = request
+  if (question.op === 'rivals') return findRivals(sources, question)
+  const summary = summarize(sources, types)
+  if (question.op === 'status') return { ...summary, ...readStatus(sources) }
+  // A watch reads no entries. A page or a count would be wrong unless every group is ready.
+  if (question.op === 'watch' || !sources.every(isReady)) return summary
+
+  const live = new LiveEntries()
   const found =
     question.op === 'page'
-      ? merged(
-          built.map((source) => scan(source, question.span)),
-          question.span.reverse === true,
-          question.limit
-        )
-      : counted(built, question.span, resume, types, scan)
+      ? readPage(sources, question, request.spans, live)
+      : countEntries(sources, question.span, request, live)
+  if (live.damaged.size === 0) return { ...summary, ...found }
   // A slot with an unreadable entry is built again, and the answer says that no group is ready.
-  for (const { indexes, slot } of damaged) indexes.rebuild(slot)
-  return damaged.size > 0 ? EMPTY_ANSWER : { ...answer, ...found }
+  for (const { indexes, slot } of live.damaged) indexes.rebuild(slot)
+  return EMPTY_ANSWER
 }
+
+function isReady(source: Source): source is ReadySource {
+  return source.slot?.head.state === 'ready'
+}
+
+function sum(sources: readonly Source[], amountOf: (slot: Slot) => number): number {
+  return sources.reduce((total, { slot }) => total + (slot ? amountOf(slot) : 0), 0)
+}
+
+// ── the status ──
 
 /**
- * Answers the check for a unique key (claims.ts): whether an instance has the key, or another group
- * claims it. A group counts as ready only if it enforces the index itself. Otherwise it could take
- * the key right after its answer.
+ * What a status, a page and a count all say: how many groups are ready, and how many instances are
+ * missing from the index. A request with `types` also gets the versions of the instances.
  */
-export function rivalsIn(
-  sources: readonly Source[],
-  { id, keys, group: claimant }: RivalsQuestion
-): PartialAnswer {
-  let [ready, count] = [0, 0]
-  const rivals: number[] = []
-  for (const { group, indexes, slot } of sources) {
-    if (slot?.head.state !== 'ready' || !slot.head.definition.unique) continue
-    ready++
-    if (count === 0 && keys.some((key) => indexes.isTaken(slot, key))) count++
-    if (group !== claimant && keys.some((key) => indexes.claims.isAnnounced(id, key)))
-      rivals.push(group)
+function summarize(sources: readonly Source[], types: KeyTypes | undefined): PartialAnswer {
+  const versions = types && distinctVersions(sources.map(versionsIn))
+  return {
+    ...EMPTY_ANSWER,
+    ready: sources.filter(isReady).length,
+    unindexed: countUnindexed(sources, types),
+    ...(versions && { versions })
   }
-  return { ...EMPTY_ANSWER, ready, count, ...lowestRival(rivals) }
 }
 
-export function lowestRival(groups: readonly number[]): Pick<PartialAnswer, 'rival'> {
-  return groups.length === 0 ? {} : { rival: Math.min(...groups) }
+function versionsIn({ slot }: Source) {
+  return slot?.census.isComplete ? slot.census.versions : undefined
 }
 
-/**
- * The versions in all these lists, each once. Undefined if a list is missing, or if an answer
- * cannot hold them.
- */
-export function distinctVersions(
-  lists: readonly (readonly ClassVersion[] | undefined)[]
-): ClassVersion[] | undefined {
-  const distinct = new Map<string, ClassVersion>()
-  for (const list of lists) {
-    if (list === undefined) return undefined
-    for (const one of list) distinct.set(`${one.version} ${one.hash}`, one)
+/** The instances that the index cannot hold, and those whose keys are not of these types. */
+function countUnindexed(sources: readonly Source[], types: KeyTypes = []): number {
+  return sum(sources, ({ totals, census }) => totals.unindexed + census.mistyped(types))
+}
+
+function readStatus(sources: readonly Source[]): Partial<Answer> {
+  return {
+    count: sum(sources, ({ totals }) => totals.entries),
+    bytes: sum(sources, ({ totals }) => totals.bytes),
+    scanned: sum(sources, ({ head }) => head.scanned),
+    stalled: sources.find(({ slot }) => slot?.stalled)?.slot?.stalled,
+    entries: sources.values().flatMap(failuresIn).take(NAMED_FAILURES).toArray()
   }
-  return distinct.size > NAMED_VERSIONS ? undefined : [...distinct.values()]
 }
 
-function unindexedIn({ totals, census }: Slot, types: KeyTypes = []): number {
-  return totals.unindexed + census.mistyped(types)
-}
-
-function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
+/** The ids of the instances that the index cannot hold, with the reasons. */
+function* failuresIn({ indexes, slot }: Source): Iterable<Pair> {
   if (slot !== undefined && slot.totals.unindexed > 0)
     yield* indexes.scan(slot, FAILURES, EVERYTHING)
+}
+
+// ── pages ──
+
+/** @param parts the parts of the span that are wanted. Default: all of it */
+function readPage(
+  sources: readonly ReadySource[],
+  { span, limit }: { readonly span: Span; readonly limit: number },
+  parts: readonly Span[] | undefined,
+  live: LiveEntries
+): Partial<Answer> {
+  const lists = sources.map((source) => {
+    const entries = parts ? skipScan(source, span, parts) : source.indexes.page(source.slot, span)
+    return live.filter(source, entries)
+  })
+  return mergeSorted(lists, span.reverse === true, limit)
 }
 
 /**
  * The entries in some parts of a span. A group has no entries in most parts, so the first entry
  * beyond one part shows which others to skip.
  */
-function* entriesIn(
-  { indexes, slot }: Built,
-  whole: Span,
+function* skipScan(
+  { indexes, slot }: ReadySource,
+  span: Span,
   parts: readonly Span[]
 ): Generator<Pair> {
-  let beyond: string | undefined
+  /** The position of the first entry beyond the last part that was scanned. */
+  let next: string | undefined
   for (const part of parts) {
-    if (beyond !== undefined && (whole.reverse ? beyond <= part.after : beyond >= part.before))
-      continue
-    beyond = undefined
-    const rest = whole.reverse ? { ...whole, before: part.before } : { ...whole, after: part.after }
-    for (const pair of indexes.scan(slot, ENTRIES, rest)) {
-      if (!isInSpan(pair[0], part)) {
-        beyond = pair[0]
+    if (next !== undefined && isBeyond(next, part, span)) continue
+    next = undefined
+    const rest = span.reverse ? { ...span, before: part.before } : { ...span, after: part.after }
+    for (const entry of indexes.scan(slot, ENTRIES, rest)) {
+      if (!isInSpan(entry[0], part)) {
+        next = entry[0]
         break
       }
-      yield pair
+      yield entry
     }
-    if (beyond === undefined) return
+    // The group has no further entries in the span.
+    if (next === undefined) return
   }
 }
 
-/**
- * Leaves out the entries of expired instances, which stay in the index until a timer removes the
- * instance.
- */
-function* liveEntries(source: Built, pairs: Iterable<Pair>, damaged: Set<Built>): Generator<Pair> {
-  const { indexes, slot } = source
-  if (slot.totals.entries === 0) return
-  const time = slot.totals.expiring > 0 ? indexes.time : 0
-  for (const pair of pairs) {
-    const expiresAt = expiryOfEntry(pair[1])
-    if (expiresAt === undefined) return void damaged.add(source)
-    if (expiresAt > time) yield pair
-  }
+function isBeyond(position: string, part: Span, { reverse }: Span): boolean {
+  return reverse ? position <= part.after : position >= part.before
 }
 
-/**
- * Counts the entries in the span, group by group. The stored total serves for a whole index. A long
- * count ends early, and names the `rest`.
- */
-function counted(
-  sources: readonly Built[],
-  span: Span,
-  resume: string | undefined,
-  types: KeyTypes | undefined,
-  scan: (source: Built, span: Span) => Iterable<Pair>
-): Pick<IndexResult, 'count'> & Partial<IndexResult> {
-  const isWhole = span.after === EVERYTHING.after && span.before === EVERYTHING.before
-  let [count, read] = [0, 0]
-  for (const [at, source] of sources.entries()) {
-    const unfinished = () => ({
-      count,
-      ready: at,
-      unindexed: sources.slice(0, at).reduce((all, { slot }) => all + unindexedIn(slot, types), 0),
-      rest: sources.slice(at).map(({ group }) => group)
-    })
-    const isMixed = types !== undefined && source.slot.census.mistyped(types) > 0
-    const after = at === 0 ? resume : undefined
-    // The stored total cannot serve if the group is counted in part already, or has entries that
-    // may have expired or are of another type.
-    if (isWhole && after === undefined && source.slot.totals.expiring === 0 && !isMixed)
-      count += source.slot.totals.entries
-    else if (read >= COUNTED.least) return unfinished()
-    else
-      for (const [position] of scan(source, { after: after ?? span.after, before: span.before })) {
-        if (!isMixed || hasTypes(position, types)) count++
-        if (++read === COUNTED.most) return { ...unfinished(), resume: position }
+/** Filters the entries of one read, and collects the groups that have an unreadable one. */
+class LiveEntries {
+  readonly damaged = new Set<ReadySource>();
+
+  /** Leaves out expired instances, which stay in the index until a timer removes them. */
+  *filter(source: ReadySource, entries: Iterable<Pair>): Generator<Pair> {
+    const { indexes, slot } = source
+    if (slot.totals.entries === 0) return
+    const now = slot.totals.expiring > 0 ? indexes.time : 0
+    for (const entry of entries) {
+      const expiresAt = expiryOfEntry(entry[1])
+      if (expiresAt === undefined) {
+        this.damaged.add(source)
+        return
       }
+      if (expiresAt > now) yield entry
+    }
+  }
+}
+
+// ── counts ──
+
+/**
+ * Counts the entries in the span, group by group. A long count stops early. Its answer then names
+ * the remaining groups as `rest`, and as `resume` the last position that it has counted in the
+ * first of them. The asking node sends both back.
+ */
+function countEntries(
+  sources: readonly ReadySource[],
+  span: Span,
+  { resume, types }: IndexRequest,
+  live: LiveEntries
+): Partial<Answer> {
+  const isWholeIndex = span.after === EVERYTHING.after && span.before === EVERYTHING.before
+  let count = 0
+  let read = 0
+  const stoppedAt = (at: number): Partial<Answer> => ({
+    count,
+    ready: at,
+    unindexed: countUnindexed(sources.slice(0, at), types),
+    rest: sources.slice(at).map(({ group }) => group)
+  })
+
+  for (const [at, source] of sources.entries()) {
+    const { indexes, slot } = source
+    const resumeAfter = at === 0 ? resume : undefined
+    const hasOtherTypes = types !== undefined && slot.census.mistyped(types) > 0
+    // If every entry of the group counts, the stored total saves the scan.
+    const isWholeGroup = isWholeIndex && resumeAfter === undefined
+    if (isWholeGroup && slot.totals.expiring === 0 && !hasOtherTypes) {
+      count += slot.totals.entries
+      continue
+    }
+    if (read >= COUNT_SOFT_LIMIT) return stoppedAt(at)
+    const uncounted = { after: resumeAfter ?? span.after, before: span.before }
+    for (const [position] of live.filter(source, indexes.scan(slot, ENTRIES, uncounted))) {
+      if (!hasOtherTypes || hasTypes(position, types)) count++
+      read++
+      if (read === COUNT_HARD_LIMIT) return { ...stoppedAt(at), resume: position }
+    }
   }
   return { count }
 }
@@ -230,33 +223,25 @@ function hasTypes(position: string, types: KeyTypes): boolean {
   return unlessInvalid(() => mistypedField(position, types) === undefined) ?? false
 }
 
-/** The first entries of several sorted lists. It reads little more of each than it takes. */
-export function merged(
-  lists: readonly Iterable<Pair>[],
-  reverse: boolean,
-  limit: number
-): Pick<PartialAnswer, 'entries' | 'hasMore'> {
-  /** The next entry of each list. The one to take is the last. */
-  const heads: { readonly pair: Pair; readonly rest: Iterator<Pair> }[] = []
-  const advance = (rest: Iterator<Pair>): void => {
-    const { done, value: pair } = rest.next()
-    if (done) return
-    let [low, high] = [0, heads.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((heads[middle]?.pair[0] as string) > pair[0] !== reverse) low = middle + 1
-      else high = middle
-    }
-    heads.splice(low, 0, { pair, rest })
+// ── unique keys ──
+
+/**
+ * Answers the check for a unique key (claims.ts): whether an instance has the key, or another group
+ * claims it. A group counts as ready only if it enforces the index itself. Otherwise it could take
+ * the key right after its answer.
+ */
+function findRivals(
+  sources: readonly Source[],
+  { id, keys, group: claimant }: RivalsQuestion
+): PartialAnswer {
+  const enforcing = sources.filter(isReady).filter(({ slot }) => slot.head.definition.unique)
+  const rivals: number[] = []
+  let isTaken = false
+  for (const { group, indexes, slot } of enforcing) {
+    isTaken ||= keys.some((key) => indexes.isTaken(slot, key))
+    if (group !== claimant && keys.some((key) => indexes.claims.isAnnounced(id, key)))
+      rivals.push(group)
   }
-  for (const list of lists) advance(list[Symbol.iterator]())
-  const entries: Pair[] = []
-  for (let bytes = 0; entries.length < limit && bytes < PAGE_BYTES;) {
-    const head = heads.pop()
-    if (head === undefined) break
-    entries.push(head.pair)
-    bytes += changeBytes(head.pair)
-    advance(head.rest)
-  }
-  return { entries, hasMore: heads.length > 0 }
+  const count = isTaken ? 1 : 0
+  return { ...EMPTY_ANSWER, ready: enforcing.length, count, ...lowestRival(rivals) }
 }

@@ -31,7 +31,7 @@ import {
 } from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
-import { answerFrom, rivalsIn, type Source } from './reads.ts'
+import { readIndex, type Source } from './reads.ts'
 
 export interface IndexServerInit extends NodeParts {
   readonly groups: () => LocalGroups | undefined
@@ -266,7 +266,7 @@ export class IndexServer {
       kind: 'indexed',
       missed: missedBy(asker),
       rest: [],
-      ...(question.op === 'rivals' ? rivalsIn(sources, question) : answerFrom(sources, request))
+      ...readIndex(sources, request)
     }
     // An unfinished count is answered at the next tick. If this node had asked itself, the rest
     // would otherwise run without a break.
