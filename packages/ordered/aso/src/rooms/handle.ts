@@ -188,7 +188,7 @@ export interface RoomTransport {
     message: string
   ) => RoomError
   /**
-   * Begins a join. It must not call `hear` before it has returned.
+   * Begins a join. It must not call `onUpdate` before it has returned.
    * @param dropCalls rejects the calls that wait for the join, because the user who has made them
    *   is gone
    * @param waits if true, the link does not join. It only reports `lost` when the refusing
@@ -197,7 +197,7 @@ export interface RoomTransport {
    */
   join(
     presence: unknown,
-    hear: (update: RoomUpdate) => void,
+    onUpdate: (update: RoomUpdate) => void,
     dropCalls: () => void,
     waits?: true
   ): RoomLink
@@ -308,7 +308,7 @@ class Handle {
     if (this.#isLeaving || this.status === 'joined') return
     if (this.#link === undefined) this.#join()
     if (this.status === 'left') this.#ready = readiness()
-    this.#show('joining', undefined)
+    this.#setStatus('joining', undefined)
   }
 
   leave(): Promise<void> {
@@ -354,27 +354,27 @@ class Handle {
     this.#pause?.abort()
     this.#link = this.#transport.join(
       this.presence,
-      (update) => this.#hear(update),
+      (update) => this.#onUpdate(update),
       () => this.#dropCalls(this.#notJoined('the user who has made this call has signed out'))
     )
   }
 
-  #hear(update: RoomUpdate): void {
+  #onUpdate(update: RoomUpdate): void {
     switch (update.type) {
       case 'joined':
-        return this.#joined(update)
+        return this.#onJoined(update)
       case 'event':
-        return this.#tell(update.name, update.value)
+        return this.#notify(update.name, update.value)
       case 'peers':
         return this.#changePeers(update)
       case 'missed':
-        return this.#tell(MISSED)
+        return this.#notify(MISSED)
       case 'left':
-        return void this.#left(update)
+        return void this.#onLeft(update)
     }
   }
 
-  #joined({ id, peers }: RoomUpdate & { type: 'joined' }): void {
+  #onJoined({ id, peers }: RoomUpdate & { type: 'joined' }): void {
     const isAgain = this.#hasHistory
     if (this.status === 'left') this.#ready = readiness()
     this.#hasHistory = true
@@ -386,52 +386,51 @@ class Handle {
     for (const call of this.#waiting.splice(0)) call()
     this.#changePeers({ changed: peers, gone: [], isComplete: true })
     this.#ready.resolve()
-    this.#tell(STATUS, this.status)
-    if (isAgain) this.#tell(MISSED)
+    this.#notify(STATUS, this.status)
+    if (isAgain) this.#notify(MISSED)
   }
 
-  // Handles the end of a connection. The recovery says what could cure its error: `now`, another
-  // node; `login`, a valid JWT; `consent`, the class or the operator, who has refused on purpose;
-  // `never`, only the application. `details.reads` is set if the refusing `onJoin` has read other
-  // instances.
-  //
-  //   the connection was             status              joins again, after a backoff
-  //   lost, expired, or refused      `joining`;          yes
-  //     until a JWT comes            a `left` stays
-  //   refused otherwise, but not     `left`              if `mayReturn`, or with `keepTrying`
-  //     with `never`
-  //   ended in any other way         `left`              no
-  async #left(update: Left): Promise<void> {
+  /** The connection has ended. The handle joins again after a backoff, or stays out. */
+  async #onLeft(update: Left): Promise<void> {
     const { reason, error = this.#notJoined() } = update
-    const recovery = recoveryOf(error)
-    const isRefused = reason === 'refused'
-    const isLost = reason === 'lost' || reason === 'expired'
     this.#link = this.id = undefined
     if (this.#isLeaving) return this.#finish()
-    if (!isLost && (!isRefused || recovery === 'never')) return this.#show('left', error)
-    const isTemporary = isLost || this.#transport.awaitsLogin?.(error) === true
-    const hasReadOthers = (error as Failed).details?.reads !== undefined
-    const isDeliberate = recovery === 'login' || recovery === 'consent'
-    // A refused first join is final, so that a program with a mistake fails. A later one is final
-    // only if it was deliberate, and read no other instance.
-    const mayReturn = this.#ownIds.length > 0 && (hasReadOthers || !isDeliberate)
-    if (!isTemporary && !mayReturn && !this.#keepsTrying) return this.#show('left', error)
+    const next = this.#afterEnd(reason, error)
+    if (next === 'stay out') return this.#setStatus('left', error)
+
     // A listener may end the pause, by `leave` or `rejoin`.
     this.#pause = new AbortController()
     const { signal } = this.#pause
-    // A reconnect is routine, so it shows no error.
-    const isRoutine = isLost && (this.status === 'joined' || recovery === 'now')
-    this.#show(
-      isTemporary && this.status !== 'left' ? 'joining' : 'left',
-      isRoutine ? this.error : error
-    )
-    const paused = this.#transport.backOff(this.#failures++, update, signal)
-    const mayJoin = await (hasReadOthers && !signal.aborted
-      ? this.#untilReadsChange(paused, signal)
-      : paused)
+    const status = next === 'reconnect' && this.status !== 'left' ? 'joining' : 'left'
+    // A lost connection is routine, so it shows no error.
+    const isRoutine = isLost(reason) && (this.status === 'joined' || recoveryOf(error) === 'now')
+    this.#setStatus(status, isRoutine ? this.error : error)
+
+    let paused = this.#transport.backOff(this.#failures++, update, signal)
+    if (hasReadOthers(error) && !signal.aborted) paused = this.#untilReadsChange(paused, signal)
+    const mayJoin = await paused
     if (signal.aborted) return
     if (mayJoin) this.#join()
-    else this.#show('left', error)
+    else this.#setStatus('left', error)
+  }
+
+  /**
+   * What follows the end of a connection. Both `reconnect` and `retry` join again, but the status
+   * is `joining` during a reconnect, and `left` during a retry.
+   */
+  #afterEnd(reason: Left['reason'], error: RoomError): 'reconnect' | 'retry' | 'stay out' {
+    if (isLost(reason)) return 'reconnect'
+    // The recovery says what could cure the error. `never`: only the application. `login`: a valid
+    // JWT. `consent`: the class or the operator, who has refused on purpose.
+    const recovery = recoveryOf(error)
+    if (reason !== 'refused' || recovery === 'never') return 'stay out'
+    if (this.#transport.awaitsLogin?.(error)) return 'reconnect'
+    if (this.#keepsTrying) return 'retry'
+    // A refused first join is final, so that a program with a mistake fails.
+    if (this.#ownIds.length === 0) return 'stay out'
+    // A later refusal is final only if it was deliberate, and depends on no other instance.
+    const isDeliberate = recovery === 'login' || recovery === 'consent'
+    return isDeliberate && !hasReadOthers(error) ? 'stay out' : 'retry'
   }
 
   /**
@@ -440,23 +439,23 @@ class Handle {
    */
   #untilReadsChange(paused: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
-      const hear = (update: RoomUpdate) => {
+      const onUpdate = (update: RoomUpdate) => {
         const { reason, error = this.#notJoined() } = update as Left
         if (reason === 'lost' && error.code === 'NOT_JOINED') resolve(true)
       }
-      const link = this.#transport.join(null, hear, () => {}, true)
+      const link = this.#transport.join(null, onUpdate, () => {}, true)
       signal.addEventListener('abort', () => link.leave())
       void paused.then(resolve)
     })
   }
 
   #finish(): void {
-    if (this.status !== 'left') this.#show('left', undefined)
+    if (this.status !== 'left') this.#setStatus('left', undefined)
     this.#ended.resolve()
   }
 
   /** Sets the status and the error, and tells the listeners. */
-  #show(status: 'joining' | 'left', error: RoomError | undefined): void {
+  #setStatus(status: 'joining' | 'left', error: RoomError | undefined): void {
     // Some messages differ with each attempt, so only a new code is news.
     if (status === this.status && error?.code === this.error?.code) return
     this.status = status
@@ -469,7 +468,7 @@ class Handle {
     // The peers stay during a reconnect, so that they do not flicker.
     if (status === 'left' || error !== undefined)
       this.#changePeers({ changed: [], gone: [], isComplete: true })
-    this.#tell(STATUS, this.status)
+    this.#notify(STATUS, this.status)
   }
 
   #changePeers({ changed, gone, isComplete }: Omit<RoomUpdate & { type: 'peers' }, 'type'>): void {
@@ -486,10 +485,10 @@ class Handle {
     const left = absent.filter((id) => this.#peers.delete(id))
     if (joined.length + updated.length + left.length === 0) return
     this.#list = undefined
-    if (this.#listeners.has(PEERS)) this.#tell(PEERS, this.peers, { joined, updated, left })
+    if (this.#listeners.has(PEERS)) this.#notify(PEERS, this.peers, { joined, updated, left })
   }
 
-  #tell(topic: string | symbol, ...args: unknown[]): void {
+  #notify(topic: string | symbol, ...args: unknown[]): void {
     for (const listener of [...(this.#listeners.get(topic) ?? [])]) {
       try {
         listener(...args)
@@ -502,6 +501,15 @@ class Handle {
       }
     }
   }
+}
+
+function isLost(reason: Left['reason']): boolean {
+  return reason === 'lost' || reason === 'expired'
+}
+
+/** Whether the `onJoin` that has refused has read other instances, which may change its answer. */
+function hasReadOthers({ details }: Failed): boolean {
+  return details?.reads !== undefined
 }
 
 function methods(call: (method: string, args: readonly unknown[]) => unknown): unknown {

@@ -2,11 +2,11 @@
 // lost, the call waits for the next connection, and is retried there with the same id. So it takes
 // effect once and in its turn, as any other call does.
 import type { AnyClass, Remote } from '@halley/aso/remote'
-import type { CallerInit } from './caller.ts'
-import { type HttpRequest, isForClass, type Reply, type RequestOptions } from './connection.ts'
-import { errorOf, HalleyError } from './errors.ts'
-import { Hedging, type Node } from './hedging.ts'
-import { Instances } from './instances.ts'
+import type { CallerInit } from '../caller.ts'
+import { type HttpRequest, isForClass, type Reply, type RequestOptions } from '../connection.ts'
+import { errorOf, HalleyError } from '../errors.ts'
+import { Hedging, type Node } from '../hedging.ts'
+import { Instances } from '../instances.ts'
 
 interface Current {
   readonly node: Node
