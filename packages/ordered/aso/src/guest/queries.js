@@ -5,104 +5,55 @@
 // (ordered/classes/src/queries/run.ts). `query` and `count` reach that node as `comet.get`, so the
 // run is suspended like any handler that waits.
 //
-// A run for many watchers is not told who they are. Its state lists the `hidden` properties of the
-// caller. If the function asks for one of them, the reply names it in `needs` instead of a `value`,
-// and the node runs the function for each user.
-//
 // This module imports nothing, because that would change the order of modules, and so the hash, of
 // bundles that do not use it.
-/** @import { AuthorClass, Description, Handlers, Method, Signatures, State } from './types.js' */
+/** @import { AuthorClass, Counted, Handlers, Method, Query, QueryRange } from './types.js' */
+/** @import { Description, Signatures, State } from './types.js' */
 
 /**
- * @typedef {(Class: object | undefined, index: string, range?: { where?: object, filter?: object })
- *   => Promise<unknown>} Query
- */
-
-/**
- * The query function that is running. `needs` collects the hidden properties that it has asked for.
+ * The query function that is running. `needs` collects the hidden properties of the caller that it
+ * has asked for (see "shared runs" below).
  * @type {{ Class: AuthorClass, definitions: object, needs: string[] } | undefined}
  */
 let running
 
+/** @type {(code: string, message: string) => Error} */
+const coded = (code, message) => Object.assign(new Error(message), { code })
+
+// ── what the author imports ──
+
 /** @param {object} declared */
 export const indexes = (declared) => declared
 
-/** @param {string} code @param {string} message */
-const coded = (code, message) => Object.assign(new Error(message), { code })
-
-/** @param {unknown} wanted @returns {boolean} */
-const lacksValue = (wanted) => {
-  if (typeof wanted !== 'object' || wanted === null) return wanted === undefined
-  if ('not' in wanted && lacksValue(wanted.not)) return true
-  return 'in' in wanted && [wanted.in].flat().includes(undefined)
+/** @type {Query} */
+export const query = (Class, index, range = {}) => {
+  checkQuery('query', Class, index, range)
+  return globalThis.comet.get('query', undefined, { index, range })
 }
 
-/** @param {string} why */
-const misfit = (why) => coded('REQUEST_INVALID', `the query does not fit the index: ${why}`)
-
-const QUERY_OPERATORS = ['gt', 'gte', 'lt', 'lte', 'prefix', 'in', 'not']
-
-/**
- * Whether the author's source spells this operator of the object (../classes/operators.ts). @param
- * {object} object @param {string} operator
- */
-const isSpelled = (object, operator) => Symbol.for(`halley.operator.${operator}`) in object
-
-/**
- * Refuses an object in place of a value, unless it is a condition that the author has
- * written. @param {string} field @param {unknown} wanted
- */
-const checkSpelled = (field, wanted) => {
-  if (
-    typeof wanted !== 'object' ||
-    wanted === null ||
-    wanted instanceof Date ||
-    Array.isArray(wanted)
-  )
-    return
-  const used = QUERY_OPERATORS.filter((operator) => operator in wanted)
-  const foreign = used.find((operator) => !isSpelled(wanted, operator))
-  if (foreign !== undefined)
-    throw misfit(
-      `${field} has the operator "${foreign}" from data; an operator counts only where the class's source spells it, as in { ${foreign}: range.${foreign} }`
-    )
-  if (used.length === 0 && !isSpelled(wanted, 'range'))
-    throw misfit(
-      `${field} is an object without any of ${QUERY_OPERATORS.join(', ')}; give it a value, or bounds such as { gte: from }, which may be undefined`
-    )
-  if ('not' in wanted) checkSpelled(field, wanted.not)
-}
-
-/**
- * The node would not see what is undefined, and a caller without a user would get everybody's
- * entries. Nor can it tell who has written an operator.
- * @param {object | undefined} conditions @param {string} option
- */
-const checkConditions = (conditions, option) => {
-  if (typeof conditions === 'function')
-    throw misfit(`"${option}" takes conditions such as { status: 'open' }, and no function`)
-  for (const [field, wanted] of Object.entries(conditions ?? {}))
-    if (field === 'or' && Array.isArray(wanted)) {
-      if (!isSpelled(conditions ?? {}, 'or'))
-        throw misfit(
-          `"or" comes from data; an operator counts only where the class's source spells it, as in { or: [...] }`
-        )
-      for (const one of wanted) checkConditions(one, option)
-    } else if (lacksValue(wanted))
-      throw misfit(
-        `${field} is undefined in "${option}"; give it a value, or null, or leave it out`
+/** @type {Query} */
+export const count = (Class, index, range = {}) => {
+  checkQuery('count', Class, index, range)
+  return globalThis.comet.get('count', undefined, { index, range }).then((answer) => {
+    const { count, unindexed } = /** @type {Counted} */ (answer)
+    if (unindexed)
+      globalThis.comet.log(
+        `count() leaves out the instances that the index ${index} cannot hold: ${unindexed}; "halley class status" names them`
       )
-    else checkSpelled(field, wanted)
+    return count
+  })
 }
 
-/** @type {(kind: 'query' | 'count', ...query: Parameters<Query>) => Promise<unknown>} */
-const ask = (kind, Class, index, range = {}) => {
+// ── the checks that the node cannot make ──
+
+/** @type {(kind: string, Class: object | undefined, index: string, range: QueryRange) => void} */
+const checkQuery = (kind, Class, index, range) => {
   if (running === undefined)
     throw coded(
       'QUERY_MISPLACED',
       `${kind}() works only in a query function, because a call is a transaction of one instance. Move it into a "static async" method of a class with indexes; a client or a workflow can call that, and pass the result to this method`
     )
-  if (Class !== running.Class && !Object.prototype.isPrototypeOf.call(Class ?? {}, running.Class))
+  if (!isSelfOrBase(Class, running.Class))
     throw new TypeError(
       `${kind}() takes the class itself as its first argument; a class can query only its own indexes, and calls the query functions of another with comet.queries()`
     )
@@ -111,96 +62,174 @@ const ask = (kind, Class, index, range = {}) => {
       'INDEX_UNKNOWN',
       `there is no index ${String(index).slice(0, 64)}; the class has ${Object.keys(running.definitions).join(', ')}`
     )
-  if (running.needs.length > 0) throw new Error('the caller is hidden')
+  // The function has caught this error before. Its result will be discarded, so it reads no more.
+  if (running.needs.length > 0) throw callerIsHidden()
   checkConditions(range?.where, 'where')
   checkConditions(range?.filter, 'filter')
-  return globalThis.comet.get(kind, undefined, { index, range })
 }
 
-/** @type {Query} */
-export const query = (Class, index, range) => ask('query', Class, index, range)
+/** @type {(given: object | undefined, Class: AuthorClass) => boolean} */
+const isSelfOrBase = (given, Class) =>
+  given === Class || Object.prototype.isPrototypeOf.call(given ?? {}, Class)
 
-/** @type {Query} */
-export const count = (Class, index, range) =>
-  /** @type {Promise<{ count: number, unindexed?: number }>} */ (
-    ask('count', Class, index, range)
-  ).then(({ count, unindexed }) => {
-    if (unindexed)
-      globalThis.comet.log(
-        `count() leaves out the instances that the index ${index} cannot hold: ${unindexed}; "halley class status" names them`
-      )
-    return count
-  })
+/** @param {string} why */
+const invalidQuery = (why) => coded('REQUEST_INVALID', `the query does not fit the index: ${why}`)
 
 /**
- * Replaces the caller by a proxy that throws when a hidden property is used, and adds that to
- * `needs`. @param {Caller} caller @param {string[]} hidden @param {string[]} needs
+ * Refuses two mistakes that would show a caller the entries of others. One is a condition that is
+ * undefined, such as the user of an anonymous caller, because the node would not see it. The other
+ * is an operator that comes from a caller's data.
+ * @type {(conditions: object | undefined, option: 'where' | 'filter') => void}
  */
-const hide = (caller, hidden, needs) => {
-  const names = /** @type {const} */ (['get', 'has', 'ownKeys', 'getOwnPropertyDescriptor'])
-  /**
-   * @type {(name: (typeof names)[number]) => (target: Caller, property: PropertyKey, ...rest: [])
-   *   => unknown}
-   */
-  const trap =
-    (name) =>
-    (target, property, ...rest) => {
-      const asked = hidden.filter((one) => name === 'ownKeys' || one === property)
-      if (asked.length === 0) return Reflect[name](target, property, ...rest)
-      needs.push(...asked)
-      throw new Error('the caller is hidden')
+const checkConditions = (conditions, option) => {
+  if (conditions === undefined || conditions === null) return
+  if (typeof conditions === 'function')
+    throw invalidQuery(`"${option}" takes conditions such as { status: 'open' }, and no function`)
+  for (const [field, condition] of Object.entries(conditions)) {
+    if (field === 'or' && Array.isArray(condition)) {
+      if (!isInSource(conditions, 'or'))
+        throw invalidQuery(
+          `"or" comes from data; an operator counts only where the class's source spells it, as in { or: [...] }`
+        )
+      for (const alternative of condition) checkConditions(alternative, option)
+    } else {
+      if (hasUndefined(condition))
+        throw invalidQuery(
+          `${field} is undefined in "${option}"; give it a value, or null, or leave it out`
+        )
+      checkOperators(field, condition)
     }
-  const traps = names.map((name) => [name, trap(name)])
-  globalThis.comet[Symbol.for('halley.replaceCaller')](new Proxy(caller, Object.fromEntries(traps)))
+  }
+}
+
+/** @type {(condition: unknown) => boolean} */
+const hasUndefined = (condition) => {
+  if (typeof condition !== 'object' || condition === null) return condition === undefined
+  if ('not' in condition && hasUndefined(condition.not)) return true
+  return 'in' in condition && [condition.in].flat().includes(undefined)
+}
+
+const QUERY_OPERATORS = ['gt', 'gte', 'lt', 'lte', 'prefix', 'in', 'not']
+
+/**
+ * Refuses an object in place of a value, unless the author has written its operators.
+ * @type {(field: string, condition: unknown) => void}
+ */
+const checkOperators = (field, condition) => {
+  if (typeof condition !== 'object' || condition === null) return
+  if (condition instanceof Date || Array.isArray(condition)) return
+  const used = QUERY_OPERATORS.filter((operator) => operator in condition)
+  const foreign = used.find((operator) => !isInSource(condition, operator))
+  if (foreign !== undefined)
+    throw invalidQuery(
+      `${field} has the operator "${foreign}" from data; an operator counts only where the class's source spells it, as in { ${foreign}: range.${foreign} }`
+    )
+  if (used.length === 0 && !isInSource(condition, 'range'))
+    throw invalidQuery(
+      `${field} is an object without any of ${QUERY_OPERATORS.join(', ')}; give it a value, or bounds such as { gte: from }, which may be undefined`
+    )
+  if ('not' in condition) checkOperators(field, condition.not)
 }
 
 /**
- * @param {typeof import('./class.js').adapt} adapt @param {Handlers} object
- * @param {AuthorClass & Record<string, Method>} Class @param {string} name
+ * The compiler marks each operator in the author's source with a symbol, which data cannot contain
+ * (../classes/operators.ts).
+ * @type {(object: object, operator: string) => boolean}
+ */
+const isInSource = (object, operator) => Symbol.for(`halley.operator.${operator}`) in object
+
+// ── shared runs ──
+//
+// The node first runs a function once for many watchers, and hides the properties of the caller in
+// which they differ. If the function uses none of these, all watchers get its result. Otherwise the
+// reply is `{ needs }` instead of `{ value }`, and the node runs the function for each user.
+
+/** Stops a shared run that cannot succeed. Catching it changes nothing: `needs` decides. */
+const callerIsHidden = () => new Error('the caller is hidden')
+
+/**
+ * Makes `comet.caller` record each use of a hidden property in `needs`. It takes a proxy, because a
+ * getter would miss `'user' in caller` and `Object.keys(caller)`.
+ * @type {(caller: Caller, hidden: string[], needs: string[]) => void}
+ */
+const hideCaller = (caller, hidden, needs) => {
+  /** @param {string | symbol} name */
+  const refuseIfHidden = (name) => {
+    if (typeof name !== 'string' || !hidden.includes(name)) return
+    needs.push(name)
+    throw callerIsHidden()
+  }
+  const guarded = new Proxy(caller, {
+    get(target, name, receiver) {
+      refuseIfHidden(name)
+      return Reflect.get(target, name, receiver)
+    },
+    has(target, name) {
+      refuseIfHidden(name)
+      return Reflect.has(target, name)
+    },
+    getOwnPropertyDescriptor(target, name) {
+      refuseIfHidden(name)
+      return Reflect.getOwnPropertyDescriptor(target, name)
+    },
+    ownKeys() {
+      needs.push(...hidden)
+      throw callerIsHidden()
+    }
+  })
+  globalThis.comet[Symbol.for('halley.replaceCaller')](guarded)
+}
+
+// ── the adapter ──
+
+/**
+ * Extends the `onGet` of a class's object, so that it also runs the query functions.
+ * @param {typeof import('./class.js').adapt} adapt
+ * @param {Handlers} object
+ * @param {AuthorClass & Record<string, Method>} Class
+ * @param {string} name
  * @param {object} definitions of the indexes
  * @param {Signatures} functions
  */
 export function withQueries(adapt, object, Class, name, definitions, functions) {
-  // The adapter of methods checks the arguments.
+  // The functions become the methods of an empty class, whose adapter checks their arguments.
   const Functions = /** @type {AuthorClass} */ (class {})
   for (const one of Object.keys(functions))
     Functions.prototype[one] = (...args) => Class[one](...args)
-  const adapted = adapt(Functions, name, functions, { optional: [] })
+  const callFunction = adapt(Functions, name, functions, { optional: [] }).onGet
+  const callMethod = object.onGet
 
-  /** @param {State} state @param {Caller} caller */
+  /** @type {(state: State, caller: Caller) => Promise<object>} */
   const run = async (state, caller) => {
     const hidden = /** @type {string[]} */ (state.hidden)
     /** @type {string[]} */
     const needs = []
     running = { Class, definitions, needs }
-    if (hidden.length > 0) hide(caller, hidden, needs)
+    if (hidden.length > 0) hideCaller(caller, hidden, needs)
     try {
-      const value = await adapted.onGet.call({}, caller)
-      return needs.length > 0 ? { needs } : { value }
+      const value = await callFunction.call({}, caller)
+      if (needs.length === 0) return { value }
     } catch (error) {
-      if (needs.length > 0) return { needs }
-      throw error
+      if (needs.length === 0) throw error
     }
+    return { needs }
   }
 
-  /** @param {Handlers} handlers @param {State} state @param {Caller} caller */
-  const describe = ({ onGet }, state, caller) =>
-    /** @type {Description} */ (onGet.call(state, caller))
+  /** @type {(state: State, caller: Caller) => object} */
+  const describe = (state, caller) => {
+    const ofClass = /** @type {Description} */ (callMethod.call(state, caller))
+    const ofFunctions = /** @type {Description} */ (callFunction.call({}, caller))
+    return { ...ofClass, indexes: definitions, queries: ofFunctions.methods }
+  }
 
-  const { onGet } = object
   object.onGet = function (caller) {
-    // The empty call `[]` asks for a description of the class (class.js).
-    if (
-      /** @type {{ length?: number }} */ (caller.payload)?.length === 0 &&
-      Array.isArray(caller.payload)
-    )
-      return {
-        ...describe({ onGet }, this, caller),
-        indexes: definitions,
-        queries: describe(adapted, {}, caller).methods
-      }
+    const payload = /** @type {unknown[] | undefined} */ (caller.payload)
+    // The empty call `[]` asks for a description of the class (class.js). Every call pays for this
+    // test, so its cheap half comes first.
+    if (payload?.length === 0 && Array.isArray(payload)) return describe(this, caller)
     const key = globalThis.comet.getASOKey()
-    return key && key.indexOf('/') === key.length - 1 ? run(this, caller) : onGet.call(this, caller)
+    const isKeyOfClass = key && key.indexOf('/') === key.length - 1
+    return isKeyOfClass ? run(this, caller) : callMethod.call(this, caller)
   }
   return object
 }

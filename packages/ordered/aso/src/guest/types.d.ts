@@ -54,6 +54,25 @@ export interface Description {
   methods: { name: string; parameters: string[] }[]
 }
 
+/** The part of a range that queries.js checks. It comes from the author. */
+export interface QueryRange {
+  where?: object
+  filter?: object
+}
+
+export type Query = (
+  Class: object | undefined,
+  index: string,
+  range?: QueryRange
+) => Promise<unknown>
+
+/** The node's answer to `count`. */
+export interface Counted {
+  count: number
+  /** The instances that the index cannot hold. */
+  unindexed?: number
+}
+
 export interface MigrationHooks {
   created(state: State): void
   upgraded(state: State, previous: State | undefined): void
