@@ -4,8 +4,7 @@
 //
 //   Turns    a generator of tasks. After each task, the function runs until it waits again
 //            (../workflows/inputs.js)
-//   waiters  how many await a sleep or a `receive`. With 0 it has lost a race, and is no longer
-//            "attended"
+//   waiters  how many await a sleep or a `receive`. With 0 it has lost a race
 //   told     of a function that has got the error RUN_CANCELLED. It may then begin calls and
 //            requests again, to clean up, but no waits
 /** @import { Cancel } from '../workflows/formats.js' */
@@ -14,7 +13,7 @@
 /** @import { PendingStep } from '../workflows/steps.js' */
 import { rules } from '../host.js'
 import { cancelled, execution, finish } from '../workflows/execution.js'
-import { conclude, isAttended, NativePromise, pending, then } from '../workflows/steps.js'
+import { conclude, isStillAwaited, NativePromise, pending, then } from '../workflows/steps.js'
 import { fireTimers } from '../workflows/timers.js'
 import { noteAdmitted, refusalOf } from '../workflows/undone.js'
 
@@ -31,7 +30,7 @@ let isCancellationDue = false
 const stepOf = new WeakMap()
 
 /** @param {PendingStep | undefined} step @param {number} change */
-const attend = (step, change) => {
+const addWaiters = (step, change) => {
   if (step !== undefined) step.waiters = (step.waiters ?? 0) + change
 }
 
@@ -46,7 +45,7 @@ class Wait extends Promise {
   /** @override @type {Promise<unknown>['then']} */
   // biome-ignore lint/suspicious/noThenProperty: it is a promise
   then(onValue, onError) {
-    attend(stepOf.get(this), 1)
+    addWaiters(stepOf.get(this), 1)
     return /** @type {Promise<never>} */ (then.call(this, onValue, onError))
   }
 }
@@ -65,7 +64,7 @@ for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
       all.map((item, index) => (steps[index] ? item.then() : item))
     )
     const release = () => {
-      for (const step of steps) attend(step, -1)
+      for (const step of steps) addWaiters(step, -1)
     }
     if (steps.some(Boolean)) then.call(result, release, release)
     return result
@@ -76,7 +75,7 @@ for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
 /** Makes every pending step throw. @param {Cancel} entry @returns {Turns} */
 function* cancelAtOnce({ value: reason }) {
   const steps = [...pending.values()]
-  isCancellationDue = !steps.some(isAttended)
+  isCancellationDue = !steps.some(isStillAwaited)
   execution.isTold = !isCancellationDue
   yield () => {
     for (const step of steps) {

@@ -9,13 +9,21 @@
 // leftover. A package's task queue begins its next task when the one before ends, so in the
 // cleanup's last turn. Strays do not count as cleanup, unless another cleanup runs, because the
 // queued task may belong to that one. A series is several requests with one Idempotency-Key, which
-// count as one call in flight. A step that is held back throws RUN_CANCELLED later (steps.js).
+// count as one call in flight. A blocked step throws RUN_CANCELLED later (steps.js).
 /** @import { TimerContext } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
 import { host, log } from '../host.js'
 import { execution, needRunning } from './execution.js'
-import { drop, holdBack, NativePromise, pending, series, then, throwHeld } from './steps.js'
+import {
+  blockStep,
+  drop,
+  NativePromise,
+  pending,
+  rejectBlockedSteps,
+  series,
+  then
+} from './steps.js'
 import { lastTimer, timers } from './timers.js'
 import { noteFailedCleanup } from './undone.js'
 import { coded, isOwnCancellation } from './values.js'
@@ -128,7 +136,7 @@ const noteThrown = (thrown) => {
  */
 export const noteIfStray = (step) => {
   if (!step.isStray && !turn.isOfStray) return
-  execution.isCutShort = true
+  execution.hasPreventedWork = true
   const label = `${step.kind} ${step.name}`.trim()
   noteFailedCleanup(
     abandoned(
@@ -212,9 +220,9 @@ const dismissStrays = () => {
   for (const step of steps) {
     noteIfStray(step)
     drop(step)
-    holdBack(step)
+    blockStep(step)
   }
-  if (execution.isCancellationThrown) nextTurns.unshift(throwHeld)
+  if (execution.isCancellationThrown) nextTurns.unshift(rejectBlockedSteps)
 }
 
 /** @returns {(PendingStep | Timeout)[]} strays too */

@@ -6,8 +6,8 @@
 // it:
 //
 //   1. Settle.   `comet.signal` aborts. The steps in flight deliver their outcomes. Waits, new
-//                steps and new cleanups are held back.
-//   2. Refuse.   The cleanups begin. What was held back throws RUN_CANCELLED, and so does every
+//                steps and new cleanups are blocked.
+//   2. Refuse.   The cleanups begin. What was blocked throws RUN_CANCELLED, and so does every
 //                later step outside of cleanup.
 //
 //   cleanup  a task of `comet.cleanup`, which continues after a cancellation (cleanups.js)
@@ -24,7 +24,7 @@
 //
 //   isCancellationThrown  phase 2 has begun
 //   isTold                a step has thrown RUN_CANCELLED
-//   isCutShort            the cancellation has kept the code from doing something, so even a
+//   hasPreventedWork      the cancellation has kept the code from doing something, so even a
 //                         returned result does not complete the run
 //   hiddenFailure         a failure after the cancellation that the function's own end does not
 //                         show. The run ends with it
@@ -49,23 +49,23 @@ import {
 } from './cleanups.js'
 import { cancelled, execution, finish } from './execution.js'
 import {
+  blockedSteps,
+  blockStep,
   drop,
-  held,
-  holdBack,
   inSeries,
   keepBegunSeries,
   NativePromise,
   pending,
+  rejectBlockedSteps,
   series,
-  then,
-  throwHeld
+  then
 } from './steps.js'
 import { noteAdmitted, noteCleanupOutcome, noteRefused, refusalOf } from './undone.js'
 import { coded, errorOf, isOwnCancellation } from './values.js'
 import { startTimer } from './waits.js'
 
 /**
- * Further refusals in one turn are held back, so that a loop which swallows them leaves room for
+ * Further refusals in one turn are blocked, so that a loop which swallows them leaves room for
  * the cleanup of other branches.
  */
 const REFUSALS_IN_TURN = 100
@@ -104,7 +104,7 @@ const abortSignal = ({ value, index, isMuted }) => {
   try {
     events.abort(cancellation, coded('RUN_CANCELLED', value), (listener) => {
       if (listener && execution.ending === undefined) execution.heardAt = index
-      if (!isDispatching) execution.isCutShort = true
+      if (!isDispatching) execution.hasPreventedWork = true
     })
   } finally {
     isDispatching = false
@@ -120,7 +120,7 @@ const abortEarlierSignal = ({ value }) => {
   let isAborted = false
   Object.defineProperty(cancellation, 'aborted', {
     get() {
-      execution.isCutShort ||= isAborted
+      execution.hasPreventedWork ||= isAborted
       return isAborted
     },
     set(given) {
@@ -141,7 +141,7 @@ const admitDeclared = (step, { isCleanup }) => {
   noteIfStray(step)
   if (execution.isCancellationThrown && ++refusalsInTurn <= REFUSALS_IN_TURN) throw refusalOf(step)
   noteRefused(step)
-  holdBack(step)
+  blockStep(step)
   return false
 }
 
@@ -175,7 +175,7 @@ const addWaiter = (step) => {
   entrants?.push(step)
   if (!step.isParked) return
   step.isParked = false
-  if (execution.cancellation && !step.isCleanup) return holdBack(step)
+  if (execution.cancellation && !step.isCleanup) return blockStep(step)
   pending.set(step.id, step)
   startTimer(step)
 }
@@ -227,7 +227,7 @@ for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
 }
 
 /**
- * Phase 1. Holds back the waits, and the steps that were not sent in time. Cleanup and begun series
+ * Phase 1. Blocks the waits, and the steps that were not sent in time. Cleanup and begun series
  * continue. @param {Entry<Cancel>} entry @returns {Turns}
  */
 function* beginSettling(entry) {
@@ -240,7 +240,7 @@ function* beginSettling(entry) {
     ) {
       noteIfStray(step)
       drop(step)
-      holdBack(step)
+      blockStep(step)
     }
   isAborting = execution.ending === undefined
   yield () => (followsDom ? abortSignal(entry) : abortEarlierSignal(entry))
@@ -251,15 +251,15 @@ function* beginSettling(entry) {
 const hasFinished = () => execution.ending !== undefined && !hasCleanups()
 
 /** Phase 2. @returns {Turns} */
-function* refuseHeld() {
+function* refuseBlocked() {
   if (!execution.cancellation || (!execution.isCancellationThrown && isSettling())) return
   execution.isCancellationThrown = true
   do
     yield () => {
-      throwHeld()
+      rejectBlockedSteps()
       beginDeferred()
     }
-  while (held.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
+  while (blockedSteps.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
 }
 
 /**
@@ -292,7 +292,7 @@ const afterDeclaredTurn = () => {
       step.isParked = true
     }
   outrun.clear()
-  if (isAborting && (execution.ending || execution.hasCleanedUp)) execution.isCutShort = true
+  if (isAborting && (execution.ending || execution.hasCleanedUp)) execution.hasPreventedWork = true
   const next = continueCleanups()
   if (next === undefined) finishIfOver()
   return next
@@ -308,7 +308,7 @@ const finishIfOver = () => {
   if (!execution.cancellation) return finish(ending)
   if (series.size > 0 || pending.values().some(({ send, isWait }) => send && !isWait)) return
   // A function that has returned without being affected by the cancellation completes the run.
-  const hasResult = 'result' in ending && !execution.isCutShort && !hiddenFailure
+  const hasResult = 'result' in ending && !execution.hasPreventedWork && !hiddenFailure
   if (hasResult && heardAt === undefined) finish({ ...ending, isComplete: true })
   // Other branches may have yet to hear of the cancellation, and to clean up.
   else if (execution.isCancellationThrown)
@@ -342,7 +342,7 @@ export const declaredPolicy = {
   end: endDeclared,
   cancel: beginSettling,
   afterTurn: afterDeclaredTurn,
-  afterInput: refuseHeld,
-  whenStuck: refuseHeld,
+  afterInput: refuseBlocked,
+  whenStuck: refuseBlocked,
   uninterrupted: (key, task) => (isInCleanup() ? task() : inSeries(key, task))
 }

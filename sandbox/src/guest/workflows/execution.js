@@ -37,7 +37,7 @@ export const execution = {
   /** Whether the steps that were in flight have settled, and the cancellation has been thrown. */
   isCancellationThrown: false,
   /** Whether the cancellation has kept the code from doing something. */
-  isCutShort: false,
+  hasPreventedWork: false,
   /**
    * The index of the cancellation, if it has called a listener of `comet.signal` before the
    * function ended. @type {number | undefined}
@@ -102,7 +102,7 @@ export const finish = (end) => {
 
 /** The error that tells the code of the cancellation. */
 export const cancelled = () => {
-  execution.isCutShort = execution.isTold = true
+  execution.hasPreventedWork = execution.isTold = true
   return coded('RUN_CANCELLED', `${execution.cancellation}`)
 }
 

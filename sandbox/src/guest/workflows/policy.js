@@ -13,7 +13,7 @@
 //              function runs until it waits again
 //   Turns      a generator of such tasks. inputs.js runs each in a turn of its own
 //   cleanup    code that may still begin steps after a cancellation, such as a refund
-//   held back  of a step that a cancellation stops: it stays unsettled until the steps in flight
+//   blocked    of a step that a cancellation stops: it stays unsettled until the steps in flight
 //              have settled, and then throws RUN_CANCELLED
 /** @import { End } from './execution.js' */
 /** @import { Cancel, Entry, Outcome } from './formats.js' */
@@ -47,7 +47,7 @@
  * @property {(task: () => unknown) => unknown} apart runs a task of the engine, outside of the
  *   context of the running code
  * @property {(step: PendingStep, context: never) => boolean} admit decides whether a step begins.
- *   Returns false if it is held back, and throws if it is refused. It gets the policy's own kind of
+ *   Returns false if it is blocked, and throws if it is refused. It gets the policy's own kind of
  *   context, hence `never`
  * @property {() => void} [admitRestart] throws if `comet.restart()` is refused
  * @property {(begin: BeginWait) => Promise<unknown>} wait begins a sleep or a `receive`, and counts

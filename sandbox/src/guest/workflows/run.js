@@ -30,7 +30,7 @@ import { amendEntry, append, removeEntry } from './journal.js'
 import { beginMutedReplay, continueMutedReplay } from './listeners.js'
 import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
-import { isAttended, pending, unsent } from './steps.js'
+import { isStillAwaited, pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
 import {
   cleanupStep,
@@ -263,7 +263,7 @@ const beginCleanup = (run) => {
  * Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run
  */
 const rest = (run) => {
-  const waits = [...pending.values()].filter(isAttended)
+  const waits = [...pending.values()].filter(isStillAwaited)
   run.waitsFor = waits
     .slice(0, 8)
     .map(({ kind, name, until }) => ({ kind, name: shortened(name), until }))

@@ -71,10 +71,11 @@ export const unsent = new Set()
 /** Dropped requests, which the node has yet to be told to abort. @type {PendingStep[]} */
 export const aborted = []
 /**
- * The steps that a cancellation holds back. They throw RUN_CANCELLED once the steps in flight have
- * settled. @type {PendingStep[]}
+ * The steps that a cancellation has blocked. They throw RUN_CANCELLED once the steps in flight have
+ * settled.
+ * @type {PendingStep[]}
  */
-export const held = []
+export const blockedSteps = []
 
 /**
  * The series of requests in progress, by their Idempotency-Key, each with the number of its first
@@ -107,21 +108,21 @@ export const keepBegunSeries = () => {
 }
 
 /**
- * False once all code that awaited the step has stopped waiting, as after a lost race. @param
- * {PendingStep} step
+ * False once all code that awaited the step has stopped waiting, as after a lost race.
+ * @param {PendingStep} step
  */
-export const isAttended = (step) => step.waiters !== 0
+export const isStillAwaited = (step) => step.waiters !== 0
 
 /** @param {PendingStep} step */
-export const holdBack = (step) => {
-  held.push(step)
-  if (!step.isWait) execution.isCutShort = true
+export const blockStep = (step) => {
+  blockedSteps.push(step)
+  if (!step.isWait) execution.hasPreventedWork = true
 }
 
-export const throwHeld = () => {
-  if (held.length === 0) return
+export const rejectBlockedSteps = () => {
+  if (blockedSteps.length === 0) return
   const { code, message } = cancelled()
-  for (const step of held.splice(0)) step.take({ error: { code, message } })
+  for (const step of blockedSteps.splice(0)) step.take({ error: { code, message } })
 }
 
 /**

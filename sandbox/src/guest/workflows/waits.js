@@ -5,7 +5,6 @@
 //             (inputs.js)
 //   policy    the code for races and cancellation under the run's rules (policy.js). It chooses the
 //             class of a wait's promise, and counts who awaits that
-//   attended  of a wait that has not lost a race
 //   parked    of a wait that has lost a race: it takes no signal and has no timer, until it is
 //             awaited again
 /** @import { Entry, Signal } from './formats.js' */
@@ -14,7 +13,7 @@
 import { rules } from '../host.js'
 import { execution, now } from './execution.js'
 import { policy } from './policy.js'
-import { awaited, conclude, drop, isAttended, pending } from './steps.js'
+import { awaited, conclude, drop, isStillAwaited, pending } from './steps.js'
 import { addTimer } from './timers.js'
 import { millisOf } from './values.js'
 
@@ -115,7 +114,7 @@ export function* deliverSignals() {
      */
     const byName = new Map()
     for (const step of pending.values())
-      if (step.kind === 'receive' && isAttended(step))
+      if (step.kind === 'receive' && isStillAwaited(step))
         for (const name of step.names ?? [step.name]) {
           const other = byName.get(name)
           if (!other || (rules < 3 ? step.id < other.id : step.id > other.id))

@@ -1,38 +1,36 @@
-// Cancels a workflow's function under the rules of 0.4.0 (rules.js). There are three phases, so
-// that the code which cleans up knows all that has been done:
+// Cancels a workflow's function under the rules of 0.4.0 (rules.js). Stored runs replay through
+// this file, so its behaviour and its order of promise jobs must stay as they are.
 //
-//   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight
-//                deliver their outcomes.
-//   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.
-//   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is
-//                interrupted, until none is left.
+// Take this function, cancelled while the charge is in flight:
 //
-//   cleanup  code that may still begin steps after a cancellation, as inferred from `catch` and
-//            `finally`
-//   frame    one call of an async function or of a callback. It knows whether its code is cleanup
-//            (frames.js)
-//   wait     a sleep or a `receive`. Only those of cleanup have `step.wait`, which says whether
-//            they may continue (cleanup.js)
-//   request  a step of `fetch`. Only these have `abort`, and `ownKey` is the Idempotency-Key that
-//            the code has set
-//   series   requests with one such key, which count as one call in flight
-//            (../../workflows/steps.js)
-//   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again
-//            (../../workflows/inputs.js)
+//   try {
+//     await bank.charge()          1. Settle. The charge delivers its outcome.
+//     await shop.ship()               A new step is blocked: it neither begins nor throws.
+//   } catch {                      2. Throw. The blocked step throws RUN_CANCELLED.
+//     await bank.refund()             Code in `catch` or `finally` is cleanup, whose steps begin.
+//     await neverSettles           3. Unwind. When cleanup has no step in flight, the remaining
+//   }                                 awaits throw too, the newest first.
+//
+// Phase 1 comes first so that cleanup knows all that has been done. It also blocks the waits, which
+// are the sleeps and receives. frames.js infers which code is cleanup, and cleanup.js decides which
+// of its sleeps may continue.
+//
+// Each task that a generator here yields runs in a turn of its own: the workflow's function
+// continues until it waits again (../../workflows/inputs.js).
 /** @import { Frame } from './frames.js' */
 /** @import { Turns } from '../../workflows/inputs.js' */
 /** @import { PendingStep } from '../../workflows/steps.js' */
 import { log } from '../../host.js'
 import { cancelled, execution, finish } from '../../workflows/execution.js'
 import {
+  blockedSteps,
+  blockStep,
   drop,
-  held,
-  holdBack,
-  isAttended,
+  isStillAwaited,
   keepBegunSeries,
   pending,
-  series,
-  throwHeld
+  rejectBlockedSteps,
+  series
 } from '../../workflows/steps.js'
 import { addTimer, fireTimers, timers } from '../../workflows/timers.js'
 import { noteRefused } from '../../workflows/undone.js'
@@ -41,75 +39,83 @@ import {
   cleanupWait,
   isCleanupFailure,
   maySleep,
-  noteCutShort,
+  noteAbandonedCleanup,
   noteRefusedStep,
   noteRefusedWait
 } from './cleanup.js'
 import { suspended } from './frames.js'
 
 /**
- * How long a request in flight may take to answer. It leaves cleanup half of the time that a second
- * cancellation allows.
+ * How long a request in flight may take to respond. It leaves cleanup half of the time that a
+ * second cancellation allows.
  */
-const ANSWER_MS = 5_000
+const RESPONSE_GRACE_MS = 5_000
 
 /** Code that answers each interruption with another wait is given up after this many. */
-const INTERRUPTIONS = 20_000
+const MAX_INTERRUPTIONS = 20_000
 
 /** @type {number | undefined} */
-let answerTimer
+let responseTimer
 
 /**
- * The requests that the cancellation has ended, by their digests. @type {Map<string,
- * PendingStep[]>}
+ * The requests that the cancellation has ended, by the digests of their content.
+ * @type {Map<string, PendingStep[]>}
  */
 const interruptedRequests = new Map()
 
-/** @param {PendingStep} step */
-const hold = (step) => {
-  holdBack(step)
-  // A step is attended unless all code that awaited it has stopped waiting, as after a lost race.
-  if (isAttended(step)) noteRefusedWait(step.wait, step.kind)
+// ── which steps may begin, or continue ──
+
+/**
+ * Blocks a step. If cleanup is waiting for it, that cleanup counts as abandoned.
+ * @param {PendingStep} step
+ */
+const blockAndNote = (step) => {
+  blockStep(step)
+  if (isStillAwaited(step)) noteRefusedWait(step.wait, step.kind)
 }
 
 /** Whether a step may begin although the run is cancelled. @param {PendingStep} step */
 const mayBegin = (step) => {
-  // The step for which a sleep is the timeout may begin later in this turn, so `holdWaits` decides
-  // after it.
+  // A series is several requests with one Idempotency-Key, which count as one call in flight.
+  // A short sleep of cleanup may be the timeout of a step that begins later in this turn, so
+  // `blockNewWaits` decides on it afterwards.
   if (series.has(step.ownKey) || step.wait?.isShort) return true
-  const earlier = interruptedRequests.get(step.digest)
-  if (earlier === undefined || !step.isCleanup) return step.isCleanup
-  // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform
-  // it a second time.
-  const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
-  // An interrupted request is resolved once a repetition of it has got a response.
-  if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
+  const originals = interruptedRequests.get(step.digest)
+  if (originals === undefined || !step.isCleanup) return step.isCleanup
+  // Cleanup may repeat an interrupted request to learn its outcome. With another Idempotency-Key,
+  // the request could take effect twice.
+  const at = originals.findIndex(({ ownKey }) => ownKey === step.ownKey)
+  // Another key is allowed once a repetition has revealed the outcome of each of them.
+  if (at < 0 && originals.every(({ isResolved }) => isResolved)) return true
   if (at < 0) {
-    noteCutShort(
+    noteAbandonedCleanup(
       `it may repeat the interrupted ${step.name} only with the same Idempotency-Key`,
       new Error()
     )
     return false
   }
-  step.repeated = earlier[at]
+  step.repeated = originals[at]
   // Moves it to the end, so that the next repetition takes another of several equal requests.
-  earlier.push(...earlier.splice(at, 1))
+  originals.push(...originals.splice(at, 1))
   return true
 }
 
 /**
- * Returns whether the step begins, or false if it is held back. Throws if it is refused. @param
- * {PendingStep} step @param {Frame} frame that asks for it
+ * Decides on a new step. Returns true if it begins, and false if phase 1 blocks it. After phase 1,
+ * a step that may not begin throws instead.
+ * @param {PendingStep} step
+ * @param {Frame} frame the function call that asks for it
  */
 export const admitMarked = (step, frame) => {
   const { kind, name, send, until } = step
+  // Calls and requests have `send`. Waits do not, and only those of cleanup get `step.wait`.
   step.isCleanup = frame.isCleanup && send !== undefined
   if (send === undefined) step.wait = cleanupWait(frame, kind === 'sleep' ? until : undefined)
   if (step.isCleanup && frame.scope) frame.scope.hasStep = true
   if (!execution.cancellation || mayBegin(step)) return true
   noteRefused(step)
   if (!execution.isCancellationThrown) {
-    hold(step)
+    blockAndNote(step)
     return false
   }
   noteRefusedWait(step.wait, kind)
@@ -117,75 +123,86 @@ export const admitMarked = (step, frame) => {
   throw cancelled()
 }
 
-/** @param {PendingStep} step */
+/** Aborts a `fetch` in flight, which cleanup may then repeat. @param {PendingStep} step */
 const interruptRequest = (step) => {
   if (!step.hasOutcome)
     log(`the cancellation has interrupted ${step.name}, which may have taken effect`)
   interruptedRequests.set(step.digest, [...(interruptedRequests.get(step.digest) ?? []), step])
   drop(step)
-  hold(step)
+  blockAndNote(step)
 }
 
 /** @param {PendingStep} step */
-const continues = ({ isCleanup, ownKey, wait }) => isCleanup || series.has(ownKey) || maySleep(wait)
+const survivesCancellation = ({ isCleanup, ownKey, wait }) =>
+  isCleanup || series.has(ownKey) || maySleep(wait)
 
-/** Ends the waits that cleanup has begun since the cancellation, unless they may continue. */
-const holdWaits = () => {
+/** Blocks the waits that cleanup has begun since the cancellation, unless they may continue. */
+const blockNewWaits = () => {
   for (const step of pending.values())
-    if (step.wait && !continues(step)) {
+    if (step.wait && !survivesCancellation(step)) {
       drop(step)
-      hold(step)
+      blockAndNote(step)
     }
 }
 
-/** Phase 1. */
+// ── the phases ──
+
+/** Phase 1. Of the steps in flight, only requests have `abort`. */
 export const beginCancellation = () => {
   keepBegunSeries()
   for (const step of [...pending.values()]) {
-    if (continues(step)) continue
+    if (survivesCancellation(step)) continue
     if (step.isWait || step.id > execution.sentBeforeCancellation) {
       drop(step)
-      hold(step)
-    } else if (step.abort && step.hasOutcome) interruptRequest(step)
+      blockAndNote(step)
+    }
+    // A response that is being streamed may never end.
+    else if (step.abort && step.hasOutcome) interruptRequest(step)
   }
-  answerTimer = addTimer(ANSWER_MS, () => {
+  responseTimer = addTimer(RESPONSE_GRACE_MS, () => {
     for (const step of [...pending.values()])
-      if (step.abort && !continues(step)) interruptRequest(step)
+      if (step.abort && !survivesCancellation(step)) interruptRequest(step)
   })
 }
 
 /** Phase 2. @returns {Turns} */
 function* throwCancellation() {
-  if (answerTimer !== undefined) timers.delete(answerTimer)
-  // A pause in a `catch` block may last for days.
+  if (responseTimer !== undefined) timers.delete(responseTimer)
+  // A timer in a `catch` block may last for days, so those of cleanup fire now.
   if (pending.size === 0) yield* fireTimers(Number.POSITIVE_INFINITY, ({ isCleanup }) => isCleanup)
   execution.isCancellationThrown = true
-  yield throwHeld
+  yield rejectBlockedSteps
 }
 
 const isCleaningUp = () => pending.size > 0 || timers.values().some(({ isCleanup }) => isCleanup)
 
-/** @param {Frame} frame @returns {Turns} */
-function* interrupt(frame) {
+/**
+ * Throws RUN_CANCELLED at the `await` where a function call is waiting.
+ * @param {Frame} frame
+ * @returns {Turns}
+ */
+function* interruptFrame(frame) {
   // If its waiters were never counted, a function of the author (`site` above 0) counts as awaited.
   const isAwaited = (frame.waiters ?? frame.site) > 0
+  // Nothing is lost if cleanup was only pausing before a retry.
   if (frame.isCleanup && frame.scope?.isPause === false && isAwaited)
-    noteCutShort('it has awaited a promise that nothing settles after a cancellation')
+    noteAbandonedCleanup('it has awaited a promise that nothing settles after a cancellation')
   yield () => frame.interrupt?.(cancelled())
 }
 
 /**
  * Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether
- * nothing is left. @returns {Generator<() => unknown, boolean, void>}
+ * nothing is left.
+ * @returns {Generator<() => unknown, boolean, void>}
  */
 function* unwind() {
   /** @type {Frame[]} */
   let frames = []
   let haveTimersFired = false
-  for (let count = 0; count < INTERRUPTIONS && !execution.end; count++) {
-    holdWaits()
-    if (held.length > 0) {
-      yield throwHeld
+  for (let count = 0; count < MAX_INTERRUPTIONS && !execution.end; count++) {
+    blockNewWaits()
+    if (blockedSteps.length > 0) {
+      yield rejectBlockedSteps
       continue
     }
     if (suspended.size === 0) return execution.ending !== undefined || !isCleaningUp()
@@ -197,21 +214,25 @@ function* unwind() {
       haveTimersFired = true
       frames.push(frame)
       yield* fireTimers(Number.POSITIVE_INFINITY)
-    } else if (frame.interrupt) yield* interrupt(frame)
+    } else if (frame.interrupt) yield* interruptFrame(frame)
   }
   return true
 }
 
-/** Goes as far as the outcomes allow. @returns {Turns} */
+/**
+ * Runs after each input of a cancelled run. It enters the next phase if it can, and ends the run
+ * after the last.
+ * @returns {Turns}
+ */
 export function* continueCancellation() {
   if (!execution.isCancellationThrown) {
-    holdWaits()
-    if (series.size > 0 || !pending.values().every(continues)) return
+    blockNewWaits()
+    if (series.size > 0 || !pending.values().every(survivesCancellation)) return
     yield* throwCancellation()
   }
   if (!(yield* unwind()) || execution.end) return
-  // `ending` is how the function has ended while other code still ran. `hiddenFailure` is a failure
-  // of cleanup that this end does not show.
+  // `ending` is how the function has ended, if it has. A failure of cleanup overrides a result and
+  // the cancellation itself. `hiddenFailure` is such a failure that the function did not throw.
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
   if (!('thrown' in ending) || isOwnCancellation(ending.thrown))
     return finish(hiddenFailure ?? ending)

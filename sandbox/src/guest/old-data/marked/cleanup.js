@@ -44,8 +44,10 @@ export const noteOutcome = ({ isCleanup, kind }, { error, value }) => {
 }
 
 /**
- * Undefined unless the frame is cleanup. @param {Frame} frame @param {number | undefined} until of
- * a sleep @returns {CleanupWait | undefined}
+ * Undefined unless the frame is cleanup.
+ * @param {Frame} frame
+ * @param {number | undefined} until of a sleep
+ * @returns {CleanupWait | undefined}
  */
 export const cleanupWait = ({ isCleanup, scope }, until = Number.POSITIVE_INFINITY) =>
   isCleanup && (scope || hasStepFailed)
@@ -58,16 +60,18 @@ export const cleanupWait = ({ isCleanup, scope }, until = Number.POSITIVE_INFINI
     : undefined
 
 /** @param {CleanupWait} wait */
-const isUnderWay = ({ scope, followsFailure }) => followsFailure || scope?.hasStep === true
+const isCleanupInProgress = ({ scope, followsFailure }) => followsFailure || scope?.hasStep === true
 
 /** @param {CleanupWait | undefined} wait */
-export const maySleep = (wait) => wait?.isShort === true && isUnderWay(wait)
+export const maySleep = (wait) => wait?.isShort === true && isCleanupInProgress(wait)
 
 /**
- * Records a failed cleanup. The code only gets RUN_CANCELLED, which would look like an orderly
- * end. @param {string} what @param {Error} [site]
+ * Records that a cleanup could not finish. The code only gets RUN_CANCELLED, which would look like
+ * an orderly end.
+ * @param {string} what
+ * @param {Error} [site]
  */
-export const noteCutShort = (what, site = Object.assign(new Error(), { stack: '' })) => {
+export const noteAbandonedCleanup = (what, site = Object.assign(new Error(), { stack: '' })) => {
   execution.hiddenFailure ??= {
     thrown: coded('CLEANUP_ABANDONED', `the cleanup was cut short: ${what}`, site)
   }
@@ -75,12 +79,12 @@ export const noteCutShort = (what, site = Object.assign(new Error(), { stack: ''
 
 /** @param {CleanupWait | undefined} wait @param {string} kind */
 export const noteRefusedWait = (wait, kind) => {
-  if (wait === undefined || (wait.scope?.isPause && !isUnderWay(wait))) return
+  if (wait === undefined || (wait.scope?.isPause && !isCleanupInProgress(wait))) return
   const rule =
     kind === 'sleep'
       ? 'sleep only after a step of its own, and for an hour at most'
       : 'not receive signals'
-  noteCutShort(`it may ${rule}`, wait.site)
+  noteAbandonedCleanup(`it may ${rule}`, wait.site)
 }
 
 /**
@@ -93,7 +97,8 @@ let refusals = 0
 
 /**
  * Code that goes on after the cancellation may have meant to compensate, in a form that the marks
- * do not show. @param {string} name
+ * do not show.
+ * @param {string} name
  */
 export const noteRefusedStep = (name) => {
   if (++refusals <= LOGGED_REFUSALS)
@@ -101,12 +106,12 @@ export const noteRefusedStep = (name) => {
 }
 
 /**
- * Whether new work has thrown the error, or one that it wraps. @type {(thrown: unknown, depth?:
- * number) => boolean}
+ * Whether new work has thrown the error, or one that it wraps.
+ * @type {(thrown: unknown, depth?: number) => boolean}
  */
-const isOfWork = (thrown, depth = 3) =>
+const isFromNewWork = (thrown, depth = 3) =>
   origins.get(Object(thrown)) === false ||
-  (depth > 0 && !hasStepFailed && thrown instanceof Error && isOfWork(thrown.cause, depth - 1))
+  (depth > 0 && !hasStepFailed && thrown instanceof Error && isFromNewWork(thrown.cause, depth - 1))
 
 /** Cleanup that throws a declined payment's error again has not failed. @param {unknown} thrown */
-export const isCleanupFailure = (thrown) => !isOwnCancellation(thrown) && !isOfWork(thrown)
+export const isCleanupFailure = (thrown) => !isOwnCancellation(thrown) && !isFromNewWork(thrown)

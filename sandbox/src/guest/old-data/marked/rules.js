@@ -71,12 +71,12 @@ export const markedPolicy = {
   cancel: beginCancellation,
   afterTurn() {
     parkLosers()
-    const { ending, cancellation, isCutShort } = execution
+    const { ending, cancellation, hasPreventedWork } = execution
     if (ending === undefined) return
     if (cancellation === undefined) finish(ending)
     // A cancelled function completes if it has returned, and the cancellation has kept it from
     // nothing. Otherwise `continueCancellation` ends it.
-    else if ('result' in ending && !isCutShort) finish({ ...ending, isComplete: true })
+    else if ('result' in ending && !hasPreventedWork) finish({ ...ending, isComplete: true })
   },
   // Runs after each input of a cancelled run.
   afterInput: continueCancellation,
