@@ -159,10 +159,12 @@ describe('reading a stream', () => {
     stream.message('one', '', 'three')
     await nextTurn()
     assert.deepEqual(seen, ['one', '', 'three'])
+    stream.message('four')
     stream.onRemoteCloseWrite()
     await done
     stream.message('too late')
-    assert.equal(seen.length, 3)
+    await nextTurn()
+    assert.deepEqual(seen.slice(3), ['four'])
   })
 
   it('ends when the connection closes', async () => {
@@ -197,11 +199,12 @@ describe('reading a stream', () => {
   it('delivers the bytes that were put back into a stream after its end', async () => {
     const [stream, seen] = [new PaperStream(), [] as string[]]
     stream.onRemoteCloseWrite()
-    stream.unshift(encodeFrames([bytes('early')]))
-    await readFrames(stream as unknown as Stream, 1000, (frame) =>
+    stream.unshift(Uint8Array.of(0, 0, 0, 1, 65, 0, 0))
+    const done = readFrames(stream as unknown as Stream, 1000, (frame) =>
       seen.push(Buffer.from(frame).toString())
     )
-    assert.deepEqual(seen, ['early'])
+    await assert.rejects(done, { code: 'FRAME_TRUNCATED' })
+    assert.deepEqual(seen, ['A'])
   })
 
   it('reports a violation in the last bytes of a stream that is closed already', async () => {
