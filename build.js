@@ -58,7 +58,7 @@ const ENTRIES = {
 /**
  * The sources of the library and of all below it. packages/tools/cli/bin/library.ts bundles them.
  */
-const BUNDLED = /^(?:packages\/(?:dht|ordered|interfaces\/(?:cores|library))|sandbox)\//
+const BUNDLED = /^(?:packages\/(?:dht|ordered|node|interfaces\/library)|sandbox)\//
 
 /** What the program reads or starts besides its modules. */
 const FILES = [
@@ -68,7 +68,7 @@ const FILES = [
   'packages/tools/cli/template',
   'sandbox/src/guest',
   'packages/ordered/aso/src/guest',
-  'packages/interfaces/library/src/topics/bucket.aso.js',
+  'packages/node/topics/src/bucket.aso.js',
   'packages/measuring/lab/experiments',
   'packages/applications/bittorrent/src/feed/feed.aso.js',
   'packages/applications/bittorrent/src/items/item.aso.js',

@@ -11,7 +11,7 @@ import { readObject } from '@halley/aso'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
 import { createOperatorKey, signCode, signText, type Value } from 'halley'
 import type ChatRoom from '../examples/chat-room/chat-room.ts'
-import { rootOf } from '../packages/interfaces/library/src/topics/tree.ts'
+import { rootOf } from '../packages/node/topics/src/tree.ts'
 import { pageOf, ROOT } from './pages/blocks.ts'
 
 const KEY = 'k'
@@ -273,7 +273,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   'examples/tracker-objects/nearest.aso.ts': 'has no state',
   'examples/tracker-objects/own-network.aso.ts': 'has no state',
   'packages/applications/bittorrent/src/feed/feed.aso.js': 'ordered',
-  'packages/interfaces/library/src/topics/bucket.aso.js': 'has a test of its own below'
+  'packages/node/topics/src/bucket.aso.js': 'has a test of its own below'
 }
 
 test('every file of an object has a row, or a reason to have none', () => {

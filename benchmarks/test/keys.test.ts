@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { createPrng } from '../../packages/dht/model/src/prng.ts'
+import { createPrng } from '../../packages/dht/basics/src/prng.ts'
 import { keySampler, type Popularity } from '../src/network/load.ts'
 
 const DRAWS = 100_000

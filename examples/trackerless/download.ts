@@ -10,7 +10,7 @@
 //   lost (segment × 1.22 / √loss);
 // - the sender's uplink, which is shared by its active connections. What one cannot use, the others
 //   can.
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { draw } from './random-tracker.ts'
 import type { World } from './world.ts'
 

@@ -1,5 +1,5 @@
 // A tracker for comparison, which knows all peers and offers random ones.
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import type { World } from './world.ts'
 
 /** Number of peers in a full answer of the Mainline DHT. */

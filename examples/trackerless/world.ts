@@ -8,7 +8,7 @@
 //   detour      random for each pair of places: log-normal, with a median of 1.4 and a deviation of
 //               an eighth
 //   lines       random for each peer: exponential, with a mean of 4 ms; 0.5 ms for a gateway
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 
 export interface Place {
   readonly name: string

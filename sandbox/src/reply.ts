@@ -5,7 +5,9 @@
 // length in front, in 4 bytes (machine/frame.ts):
 //   [state] · [local, reply, actions, data of comet.answer] · [copy…]
 // The frame is undefined if no handler ran and nothing changed.
-import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/model'
+
+import type { Mutable } from '@halley/basics'
+import { decodeValue, ModelError, WARNING_PREFIX } from '@halley/model'
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'

@@ -7,7 +7,7 @@
 // `wrapping` are explained at `Part` in values/encode.ts.
 
 import { createHash } from 'node:crypto'
-import { interned, type Mutable } from '@halley/model'
+import { interned, type Mutable } from '@halley/basics'
 import { LRUCache } from 'lru-cache'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'

@@ -8,7 +8,7 @@
 // it outgrows those limits.
 
 import { availableParallelism } from 'node:os'
-import { type OptionNames, unknownOption } from '@halley/model/spelling'
+import { type OptionNames, unknownOption } from '@halley/basics/spelling'
 import { type BatchParts, BatchRun, type SuspendedHandler } from './batch.ts'
 import { Caches } from './cache/caches.ts'
 import type { Batch, CallResult, Failed, Invocation, Outcome, Waiting } from './contract.ts'

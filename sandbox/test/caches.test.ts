@@ -2,7 +2,8 @@
 // neither a heap nor all of them grow without end.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { createPrng, decodeValue, encodeValue } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { decodeValue, encodeValue } from '@halley/model'
 import { Caches } from '../src/cache/caches.ts'
 import type { KeptHeap } from '../src/cache/kept-heap.ts'
 import { createSandbox, type StoredOutcome, type Value } from '../src/index.ts'

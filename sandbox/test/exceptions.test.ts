@@ -2,8 +2,8 @@
 // reference.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
-import { RULES, withRules } from '@halley/model'
 import { createSandbox } from '../src/index.ts'
+import { RULES, withRules } from '../src/rules.ts'
 import { event, reply } from './support.ts'
 
 const sandbox = await createSandbox({

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { linkScript } from '@halley/model'
 import { build, transform } from 'esbuild'
 import { readGuestFile } from '../src/guest/files.ts'
+import { linkScript } from '../src/link.ts'
 
 const FOLDER = join(import.meta.dirname, '../src/guest')
 const FILES = globSync('**/*.js', { cwd: FOLDER }).map((path) => path.replaceAll('\\', '/'))

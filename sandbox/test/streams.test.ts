@@ -2,8 +2,8 @@
 // do), who gets them, and what they cost.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
-import { RULES, withRules } from '@halley/model'
 import { createSandbox, type Limits } from '../src/index.ts'
+import { RULES, withRules } from '../src/rules.ts'
 import { globalsFor } from '../src/web/globals.ts'
 import { event } from './support.ts'
 

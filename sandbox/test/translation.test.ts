@@ -1,7 +1,8 @@
 // The one-pass translators between CBOR and QuickJS's format, against the general codecs.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
-import { createPrng, decodeValue, encodeValue, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
+import { decodeValue, encodeValue } from '@halley/model'
 import { createSandbox, type Value } from '../src/index.ts'
 import { TranslationCache } from '../src/translation/cache.ts'
 import { fromCbor } from '../src/translation/from-cbor.ts'

@@ -7,7 +7,7 @@ import { checkDeclared, checkReasons, LIST } from './dependencies.ts'
 import { checkComments, checkLinks, checkPaths } from './documents.ts'
 import { checkHistory } from './history.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
-import { checkLibrary, checkManual, checkTwins } from './layout.ts'
+import { checkFolders, checkManual, checkTwins } from './layout.ts'
 import { assertNone, PACKAGES } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import {
@@ -49,8 +49,8 @@ describe('the architecture', () => {
       PACKAGES.map(({ folder }) => `${folder}/README.md`).filter((path) => !exists(path)),
       []
     ))
-  it('has the files of the library in folders, which import only from lower ones', () =>
-    assertNone(checkLibrary(sources)))
+  it('has the files of the model, the node and the library in folders, which import only from lower ones', () =>
+    assertNone(checkFolders(sources)))
   it('has every page of the manual in a folder and in the index', () =>
     assertNone(checkManual(documents(), read('docs/README.md'))))
   it('has one name for what exists for both kinds of object', () => assertNone(checkTwins(exists)))

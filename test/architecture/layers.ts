@@ -1,13 +1,14 @@
 // Checks that imports only go down. packages.ts lists the layers, and packages/README.md the parts.
 //
 // 1. A package imports packages of lower layers only.
-// 2. A pure package imports pure packages only.
+// 2. Pure code imports pure code only.
 // 3. Relative imports stay within the package, and only tests import tests.
 // 4. A test may also import packages of the same layer, or any interface if it tests one, and files
 //    that the tests of these packages share.
 // 5. Outside its tests, a package imports from its own part and from earlier ones only.
 import {
   type Complaint,
+  isPure,
   isRelative,
   PACKAGES,
   type Package,
@@ -21,10 +22,10 @@ const RULE = 'layers'
  * The interfaces begin at this layer. Their tests use each other in any direction: the client needs
  * a gateway, and the gateway a client.
  */
-const INTERFACES = 9
+const INTERFACES = 12
 
 /** The folders of `packages`, in the order in which they build on each other. */
-const PARTS = ['dht', 'ordered', 'interfaces', 'applications', 'measuring', 'tools']
+const PARTS = ['dht', 'ordered', 'node', 'interfaces', 'applications', 'measuring', 'tools']
 
 export function checkLayers(sources: readonly Source[]): Complaint[] {
   return sources.flatMap((source) =>
@@ -80,24 +81,26 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // The command loads the rest of the lab only when it runs an experiment or a crawl.
   ['@halley/lab/spreadsheet', 'packages/measuring/lab/src/spreadsheet/index.ts'],
   ['@halley/lab/survival', 'packages/measuring/lab/src/crawl/series/survival.ts'],
-  ['@halley/model/arguments', 'packages/dht/model/src/arguments.ts'],
+  ['@halley/class-model/arguments', 'packages/ordered/class-model/src/arguments.ts'],
   // Its short names, such as `text` and `list`, would crowd the index.
   ['@halley/model/codecs', 'packages/dht/model/src/wire/codecs.ts'],
-  ['@halley/model/entries', 'packages/dht/model/src/entries.ts'],
-  ['@halley/model/json', 'packages/dht/model/src/json.ts'],
-  ['@halley/model/conflict', 'packages/dht/model/src/conflict.ts'],
-  ['@halley/model/recovery', 'packages/dht/model/src/recovery.ts'],
-  ['@halley/model/retries', 'packages/dht/model/src/retries.ts'],
-  ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
-  ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
+  ['@halley/model/entries', 'packages/dht/model/src/record/entries.ts'],
+  ['@halley/model/json', 'packages/dht/model/src/values/for-browsers.ts'],
+  ['@halley/model/conflict', 'packages/dht/model/src/requests/conflict.ts'],
+  ['@halley/aso/recovery', 'packages/ordered/aso/src/recovery.ts'],
+  ['@halley/model/retries', 'packages/dht/model/src/requests/retries.ts'],
+  ['@halley/model/sessions', 'packages/dht/model/src/requests/sessions.ts'],
+  ['@halley/node/problems', 'packages/node/node/src/health/problems.ts'],
   // It loads a library of elliptic curves, which most users of the model do not need.
   ['@halley/model/small-order', 'packages/dht/model/src/old-data/small-order.ts'],
-  ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
+  ['@halley/basics/spelling', 'packages/dht/basics/src/spelling.ts'],
   // Browsers load the rest of the package.
   ['@halley/clock/files', 'packages/dht/clock/src/files.ts'],
   ['@halley/clock/streams', 'packages/dht/clock/src/streams.ts'],
   // A node loads these when it first joins a topic.
   ['@halley/mainline/meetings', 'packages/dht/mainline/src/meetings/meetings.ts'],
+  ['@halley/topics/real-swarms', 'packages/node/topics/src/swarm/real.ts'],
+  ['@halley/topics/swarms', 'packages/node/topics/src/swarm/swarms.ts'],
   ['@halley/network/direct', 'packages/dht/network/src/reach/direct.ts'],
   ['@halley/network/channels', 'packages/dht/network/src/libp2p/channels.ts'],
   ['@halley/network/ip', 'packages/dht/network/src/ip.ts'],
@@ -105,33 +108,43 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/pongs', 'packages/dht/network/src/pongs.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],
+  ['@halley/node/cores', 'packages/node/node/src/cores/index.ts'],
+  ['@halley/node/disk', 'packages/node/node/src/driver/disk/index.ts'],
+  ['@halley/node/exposure', 'packages/node/node/src/start/exposure.ts'],
+  ['@halley/node/handlers', 'packages/node/node/src/driver/handlers/index.ts'],
+  ['@halley/node/health', 'packages/node/node/src/health/index.ts'],
+  ['@halley/node/signatures', 'packages/node/node/src/auth/signatures.ts'],
+  // The test network runs in browsers too, and has neither of these.
+  ['@halley/backups/folder', 'packages/node/backups/src/folder.ts'],
+  ['@halley/topics/libp2p', 'packages/node/topics/src/libp2p.ts'],
+  // These load no interpreter.
+  ['@halley/sandbox/link', 'sandbox/src/link.ts'],
+  ['@halley/sandbox/rules', 'sandbox/src/rules.ts'],
   ['@halley/sandbox/internal', 'sandbox/src/internal.ts'],
   ['@halley/sandbox/source-map', 'sandbox/src/source-map.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
   // A visiting node starts without Raft.
   ['@halley/order/core', 'packages/ordered/order/src/core.ts'],
-  ['@halley/cores/raft', 'packages/interfaces/cores/src/raft.ts'],
   // The lab's model of the overlay needs no node, and starts faster without one.
   ['@halley/simulator/queue', 'packages/measuring/simulator/src/queue.ts'],
   ['@halley/testing/trial', 'packages/measuring/testing/src/trial/index.ts'],
   // It bypasses quorums and handlers, and so is not public.
   ['halley/copy-checksums', 'packages/interfaces/library/src/api/copy-checksums.ts'],
   // Only the gateway needs it. Programs have `copy`.
-  ['halley/copy-stream', 'packages/interfaces/library/src/backup/copy-stream.ts'],
+  ['@halley/backups/copy-stream', 'packages/node/backups/src/copy-stream.ts'],
   // What only Halley's own packages need.
   ['halley/internal', 'packages/interfaces/library/src/internal.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader
   // would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
   ['halley/simulated', 'packages/interfaces/library/src/api/simulated.ts'],
-  ['halley/topics', 'packages/interfaces/library/src/topics/simulated.ts'],
   // With these two, the commands that only ask a node start without a node's code or a parser of
   // JavaScript.
-  ['halley/trouble', 'packages/interfaces/library/src/health/trouble.ts'],
+  ['@halley/node/trouble', 'packages/node/node/src/health/trouble.ts'],
   ['@halley/cli-kit/settings', 'packages/tools/cli-kit/src/settings/parse.ts']
 ])
 
-function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {
+function packageImport({ path, home, isTest }: Source, specifier: string): Reason | undefined {
   const target = PACKAGES.find(({ name }) => specifier === name || specifier.startsWith(`${name}/`))
   if (target === undefined) return undefined
   if (target === home) {
@@ -147,6 +160,8 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
       instead: `import '${target.name}'`
     }
   }
+  const file = SUBPATHS.get(specifier) ?? `${target.folder}/src/index.ts`
+  if (!isTest && isPure(path) && !isPure(file)) return tooHigh(home, target)
   if (!mayImport(home, target, isTest)) return tooHigh(home, target)
   if (isTest || partOf(target) <= partOf(home)) return undefined
   return {
@@ -164,7 +179,6 @@ function partOf({ folder }: Package): number {
 }
 
 function mayImport(home: Package, target: Package, isTest: boolean): boolean {
-  if (home.pure && !target.pure && !isTest) return false
   return target.layer < home.layer || (isTest && isOpenToTests(home, target))
 }
 

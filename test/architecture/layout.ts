@@ -1,26 +1,25 @@
-// Checks that every file has its room: the folders of the library and their order, the folders of
-// the manual, and the names of twins.
+// Checks that every file has its room: the folders of some packages and their order, the folders
+// of the manual, and the names of twins.
 import { type Complaint, isRelative, resolve, type Source } from './packages.ts'
 
 const RULE = 'layout'
-const LIBRARY = 'packages/interfaces/library/src/'
-
-const ENTRIES = [`${LIBRARY}index.ts`, `${LIBRARY}internal.ts`]
-
 /**
- * The library's folders, the lowest first. A file may use types from any folder, but code only from
- * its own level and lower ones.
+ * The folders of the packages that have no loose files, the lowest first. A file may use types from
+ * any folder, but code only from its own level and lower ones.
  */
-const LEVELS = [
-  ['auth'],
-  ['driver', 'health', 'old-data'],
-  ['backup', 'topics'],
-  ['api'],
-  ['start']
-]
+const FOLDERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  'packages/dht/model': [
+    ['crdt', 'old-data', 'peers', 'record', 'requests', 'settings', 'stored', 'values', 'wire']
+  ],
+  'packages/node/node': [['cores'], ['auth'], ['driver', 'health', 'old-data'], ['start']],
+  'packages/interfaces/library': [['api'], ['start']]
+}
 
-/** These belong to the public API, and import nothing that is higher than their users. */
-const SHARED = ['api/keys.ts', 'start/options.ts']
+/** The entries of a package, and its table of errors. */
+const LOOSE = ['index.ts', 'internal.ts', 'errors.ts']
+
+/** The driver reads the node's options too. The file imports nothing from the driver. */
+const OPTIONS = 'packages/node/node/src/start/options.ts'
 
 const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
 
@@ -30,32 +29,27 @@ const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
  */
 const TWINS = [
   ['receipts.ts', 'packages/dht/request-path/src/request', 'packages/ordered/order/src/objects'],
-  [
-    'sources.ts',
-    'packages/interfaces/library/src/driver/disk',
-    'packages/ordered/order/src/objects'
-  ],
+  ['sources.ts', 'packages/node/node/src/driver/disk', 'packages/ordered/order/src/objects'],
   ['timers.ts', 'packages/dht/objects/src/events', 'packages/ordered/order/src/objects'],
   ['watchers.ts', 'packages/dht/request-path/src', 'packages/ordered/order/src/origin']
 ] as const
 
-function levelOf(path: string): number {
-  const [folder = ''] = path.slice(LIBRARY.length).split('/')
-  return LEVELS.findIndex((folders) => folders.includes(folder))
-}
-
-export function checkLibrary(sources: readonly Source[]): Complaint[] {
-  const inner = sources.filter(({ path }) => path.startsWith(LIBRARY) && !ENTRIES.includes(path))
-  return inner.flatMap(({ path, imports }): Complaint[] => {
+export function checkFolders(sources: readonly Source[]): Complaint[] {
+  return sources.flatMap(({ path, home, imports }): Complaint[] => {
+    const levels = FOLDERS[home.folder]
+    const src = `${home.folder}/src/`
+    if (levels === undefined || !path.startsWith(src)) return []
+    if (LOOSE.includes(path.slice(src.length))) return []
+    const levelOf = (file: string): number =>
+      levels.findIndex((folders) => folders.some((folder) => file.startsWith(`${src}${folder}/`)))
     if (levelOf(path) < 0) {
-      const instead = `move it into one of ${LEVELS.flat().join(', ')}`
-      return [{ path, line: 1, rule: RULE, found: 'is in no folder of the library', instead }]
+      const instead = `move it into one of ${levels.flat().join(', ')}, or to the package that uses it`
+      return [{ path, line: 1, rule: RULE, found: 'is in no folder of its package', instead }]
     }
     return imports.flatMap(({ specifier, line, isTypeOnly }) => {
       if (isTypeOnly || !isRelative(specifier)) return []
       const target = resolve(path, specifier)
-      if (levelOf(target) <= levelOf(path) || SHARED.includes(target.slice(LIBRARY.length)))
-        return []
+      if (levelOf(target) <= levelOf(path) || target === OPTIONS) return []
       const instead = 'move what both need to the lower folder, or pass it in'
       return [{ path, line, rule: RULE, found: `'${specifier}' is in a higher folder`, instead }]
     })

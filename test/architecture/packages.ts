@@ -25,39 +25,53 @@ function inPackages(path: `${string}/${string}`, layer: number, pure: boolean): 
 
 /** The lowest layer first. */
 export const PACKAGES: readonly Package[] = [
-  inPackages('dht/model', 0, true),
-  inPackages('ordered/class-model', 1, true),
-  inPackages('dht/clock', 1, false),
-  inPackages('measuring/drawing', 1, true),
-  inPackages('dht/replication', 2, true),
+  inPackages('dht/basics', 0, true),
+  inPackages('dht/model', 1, true),
+  inPackages('ordered/class-model', 2, true),
+  inPackages('dht/clock', 2, false),
+  inPackages('measuring/drawing', 2, true),
   inPackages('dht/membership', 2, true),
-  inPackages('dht/objects', 2, true),
-  inPackages('ordered/order', 2, true),
-  inPackages('dht/request-path', 3, true),
-  inPackages('interfaces/cores', 4, true),
-  inPackages('dht/network', 4, false),
-  inPackages('dht/storage', 4, false),
-  { name: '@halley/sandbox', folder: 'sandbox', layer: 4, pure: false },
-  inPackages('ordered/aso', 4, false),
-  inPackages('dht/mainline', 5, false),
-  inPackages('dht/local-client', 5, false),
-  inPackages('ordered/classes', 6, false),
-  inPackages('interfaces/library', 7, false),
-  inPackages('measuring/simulator', 7, true),
-  inPackages('measuring/lab', 8, false),
-  inPackages('interfaces/client', 9, false),
-  inPackages('interfaces/gateway', 9, false),
-  inPackages('applications/bittorrent', 9, false),
-  inPackages('measuring/testing', 9, false),
-  inPackages('tools/cli-kit', 9, false),
-  inPackages('applications/servers', 10, false),
-  inPackages('tools/project', 10, false),
-  inPackages('tools/console', 10, false),
-  inPackages('tools/exports', 11, false),
-  { name: '@halley/examples', folder: 'examples', layer: 11, pure: false },
-  { name: '@halley/benchmarks', folder: 'benchmarks', layer: 11, pure: false },
-  inPackages('tools/cli', 12, false)
+  inPackages('dht/replication', 3, true),
+  inPackages('dht/objects', 3, true),
+  inPackages('ordered/order', 3, true),
+  inPackages('dht/request-path', 4, true),
+  inPackages('dht/network', 5, false),
+  inPackages('dht/storage', 5, false),
+  { name: '@halley/sandbox', folder: 'sandbox', layer: 5, pure: false },
+  inPackages('ordered/aso', 6, false),
+  inPackages('dht/mainline', 6, false),
+  inPackages('dht/local-client', 6, false),
+  inPackages('ordered/classes', 7, false),
+  inPackages('node/node', 8, false),
+  inPackages('node/backups', 9, false),
+  inPackages('node/topics', 9, false),
+  inPackages('measuring/simulator', 10, true),
+  inPackages('interfaces/library', 10, false),
+  inPackages('measuring/lab', 11, false),
+  inPackages('interfaces/client', 12, false),
+  inPackages('interfaces/gateway', 12, false),
+  inPackages('applications/bittorrent', 12, false),
+  inPackages('measuring/testing', 12, false),
+  inPackages('tools/cli-kit', 12, false),
+  inPackages('applications/servers', 13, false),
+  inPackages('tools/project', 13, false),
+  inPackages('tools/console', 13, false),
+  inPackages('tools/exports', 14, false),
+  { name: '@halley/examples', folder: 'examples', layer: 14, pure: false },
+  { name: '@halley/benchmarks', folder: 'benchmarks', layer: 14, pure: false },
+  inPackages('tools/cli', 15, false)
 ]
+
+/** The node's cores are pure, although the driver beside them is not. */
+const CORES = 'packages/node/node/src/cores/'
+
+/** Whether the file may have no clocks, randomness or I/O (purity.ts). */
+export function isPure(path: string): boolean {
+  return (
+    path.startsWith(CORES) ||
+    PACKAGES.some(({ folder, pure }) => pure && path.startsWith(`${folder}/`))
+  )
+}
 
 export interface Source {
   /** The path from the root of the repository, with slashes. */

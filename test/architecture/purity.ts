@@ -7,7 +7,7 @@
 //    an interval with the wall clock, which waits for hours if the clock is set. Tests, examples
 //    and benchmarks are free.
 import { isProperty } from './imports.ts'
-import type { Complaint, Source } from './packages.ts'
+import { type Complaint, isPure, type Source } from './packages.ts'
 
 const EFFECT = 'emit an effect, whose outcome comes back as an input'
 const TIME = 'take the time as an argument, `now` of the input'
@@ -66,9 +66,7 @@ const STARTERS = /^packages\/measuring\/simulator\/src\/(main\.ts|cli\/.*)$/
 const CODECS = /^packages\/(dht\/model\/src\/values|ordered\/class-model\/src\/indexes)\//
 
 export function checkPurity(sources: readonly Source[]): Complaint[] {
-  const held = sources.filter(
-    ({ home, isTest, path }) => home.pure && !isTest && !STARTERS.test(path)
-  )
+  const held = sources.filter(({ isTest, path }) => isPure(path) && !isTest && !STARTERS.test(path))
   return held.flatMap((source) => [...words(source), ...modules(source)])
 }
 

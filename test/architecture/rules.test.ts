@@ -7,7 +7,7 @@ import { checkComments, checkLinks, checkPaths } from './documents.ts'
 import { checkHistory } from './history.ts'
 import { exportsOf, importsOf } from './imports.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
-import { checkLibrary, checkManual } from './layout.ts'
+import { checkFolders, checkManual } from './layout.ts'
 import { type Complaint, format, PACKAGES, readSources, type Source } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import { tokenize } from './tokens.ts'
@@ -114,8 +114,12 @@ describe('layers', () => {
     assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/storage'), 1)
     assert.equal(one('packages/tools/cli/src/a.ts', '@halley/gateway'), 0)
     assert.equal(one('packages/dht/request-path/src/a.ts', '@halley/order'), 1)
-    assert.equal(one('packages/dht/local-client/src/a.ts', '@halley/cores'), 1)
-    assert.equal(one('packages/interfaces/cores/src/a.ts', '@halley/order'), 0)
+    assert.equal(one('packages/dht/local-client/src/a.ts', '@halley/node/cores'), 1)
+    assert.equal(one('packages/node/node/src/cores/a.ts', '@halley/order'), 0)
+    assert.equal(one('packages/node/node/src/cores/a.ts', '@halley/storage'), 1)
+    assert.equal(one('packages/node/node/src/driver/a.ts', '@halley/storage'), 0)
+    assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/node/cores'), 0)
+    assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/node/health'), 1)
     assert.equal(one('packages/dht/network/src/a.ts', '@halley/order'), 1)
     assert.equal(one('packages/interfaces/gateway/src/a.ts', '@halley/lab'), 1)
     assert.equal(one('packages/interfaces/gateway/src/a.ts', '@halley/cli'), 1)
@@ -132,14 +136,14 @@ describe('layers', () => {
   })
   it('relative imports stay in their package, and sources do not import tests', () => {
     assert.equal(one('packages/dht/request-path/src/a.ts', './deep/b.ts'), 0)
-    assert.equal(one('packages/dht/request-path/src/a.ts', '../../model/src/key.ts'), 1)
-    assert.equal(one('packages/dht/request-path/test/a.test.ts', '../../model/src/key.ts'), 1)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '../../model/src/index.ts'), 1)
+    assert.equal(one('packages/dht/request-path/test/a.test.ts', '../../model/src/index.ts'), 1)
     assert.equal(one('packages/dht/request-path/src/a.ts', '../test/words.ts'), 1)
     assert.equal(one('packages/dht/request-path/test/a.test.ts', '../../model/test/words.ts'), 0)
     assert.equal(one('packages/dht/model/test/a.test.ts', '../../request-path/test/words.ts'), 1)
     assert.equal(one('packages/dht/request-path/src/a.ts', '../../model/test/words.ts'), 1)
     assert.equal(one('packages/dht/request-path/test/a.test.ts', '../src/a.ts'), 0)
-    assert.equal(one('packages/dht/request-path/src/a.ts', '@halley/model/src/key.ts'), 1)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '@halley/model/src/index.ts'), 1)
   })
   it('tests may import packages of the same layer, and their own package by its name', () => {
     assert.equal(one('packages/dht/objects/test/a.test.ts', '@halley/replication'), 0)
@@ -349,17 +353,17 @@ describe('packages and complaints', () => {
 })
 
 describe('the layout', () => {
-  it('refuses a loose file in the library, and code from a higher folder', () => {
-    const found = complaints(checkLibrary, {
+  it('refuses a loose file, and code from a higher folder', () => {
+    const found = complaints(checkFolders, {
       'packages/interfaces/library/src/index.ts': "export * from './api/a.ts'",
       'packages/interfaces/library/src/loose.ts': '',
-      'packages/interfaces/library/src/api/a.ts': "import { b } from '../driver/b.ts'",
-      'packages/interfaces/library/src/driver/b.ts':
-        "import type { A } from '../api/a.ts'\nimport { a } from '../api/a.ts'"
+      'packages/node/node/src/start/a.ts': "import { b } from '../driver/b.ts'",
+      'packages/node/node/src/driver/b.ts':
+        "import type { A } from '../start/a.ts'\nimport { a } from '../start/a.ts'"
     })
     assert.deepEqual(found, [
-      'packages/interfaces/library/src/loose.ts:1 is in no folder of the library',
-      "packages/interfaces/library/src/driver/b.ts:2 '../api/a.ts' is in a higher folder"
+      'packages/interfaces/library/src/loose.ts:1 is in no folder of its package',
+      "packages/node/node/src/driver/b.ts:2 '../start/a.ts' is in a higher folder"
     ])
   })
   it('refuses a loose page, and one that the index lacks', () => {

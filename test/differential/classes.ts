@@ -1,7 +1,7 @@
 // Generates a class, edits of it, and arguments for its methods. The code is careless on purpose:
 // it forgets `await`, shares and changes objects, throws halfway, and sometimes keeps what is not a
 // value.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 
 export interface Field {
   /** The name without its prefix. */

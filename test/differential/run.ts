@@ -1,7 +1,8 @@
 // One seed of the differential test: makes the same calls and deploys in plain Node.js and in a
 // simulated network, and compares the results, errors, states, logs, messages and webhooks.
 import assert from 'node:assert/strict'
-import { createPrng, fromJson, toPlainJson, type Value, WARNING_PREFIX } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { fromJson, toPlainJson, type Value, WARNING_PREFIX } from '@halley/model'
 import { createTestNetwork } from '@halley/testing'
 import { HalleyError } from 'halley'
 import { classCode } from '../support/class-code.ts'

@@ -1,7 +1,7 @@
 // The workload of the fault tests: HTTP clients that pick a random node for each request, and
 // record all requests and answers.
 import { setTimeout } from 'node:timers/promises'
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { type Answer, type Call, type Shown, shownTo, usageOf } from './history.ts'
 
 /** Longer than a node takes to answer that it has failed. */

@@ -11,7 +11,7 @@ import {
   writeSync
 } from 'node:fs'
 import { join } from 'node:path'
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 
 const FILE = 'halley.mdb'
 

@@ -3,7 +3,7 @@
 // Runs rounds of faults against real nodes until the time is up. Each round has every fault once.
 // `npm run force -- operate` is in operate.ts, and `npm run force -- ordered` in ordered/run.ts.
 import { parseArgs } from 'node:util'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { Cluster } from './cluster.ts'
 import { drawFaults, FAULTS } from './faults.ts'
 import { operate, type Row, tableOf } from './operate.ts'

@@ -3,7 +3,7 @@
 // timing of the processes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { Cluster } from './cluster.ts'
 import { drawFaults } from './faults.ts'
 import { detailsOf, summaryOf } from './report.ts'

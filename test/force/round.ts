@@ -1,7 +1,7 @@
 // One round: clients work while faults happen one at a time. Then all faults end, every key is read
 // through every node, and the checkers look at what the clients saw.
 import { setTimeout } from 'node:timers/promises'
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { restoreEach } from './backups.ts'
 import { check, checkRestored, type Violation } from './check.ts'
 import { Journal, work } from './clients.ts'

@@ -2,7 +2,7 @@
 // meanwhile, and name the cause.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import type { HealthView } from 'halley'
 import { until } from '../support/wait.ts'
 import { Cluster } from './cluster.ts'

@@ -10,7 +10,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect, parseArgs } from 'node:util'
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { WebSocketServer } from 'ws'
 import {
   type Client,

@@ -1,7 +1,7 @@
 // Mutates valid messages into odd ones. Random bytes fail at the first check of a protocol, so most
 // mutations change one field and leave the rest intact: the field is missing, repeated, of another
 // type, or at a boundary.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 
 const NUMBERS = [
   ...[

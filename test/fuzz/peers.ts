@@ -1,7 +1,8 @@
 // The libp2p hosts of the fuzzer. A few are members of the node's cluster for the whole run, and
 // listen on the same ports throughout. Strangers have a new identity each, and last for one turn.
 import { noise } from '@chainsafe/libp2p-noise'
-import { formatPeerVersion, OWN_LEVEL, type Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
+import { formatPeerVersion, OWN_LEVEL } from '@halley/membership'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Connection, Libp2p, PrivateKey, Stream, Upgrader } from '@libp2p/interface'

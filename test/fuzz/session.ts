@@ -2,7 +2,7 @@
 // and the coverage marks that were reached.
 import { once } from 'node:events'
 import { inspect } from 'node:util'
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import type { Peers } from './peers.ts'
 import type { Place } from './place.ts'
 import type { Setup, Target } from './target.ts'

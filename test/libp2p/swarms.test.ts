@@ -14,7 +14,7 @@ import type { CreateNodeOptions, HalleyNode, Swarm, SwarmSocket } from 'halley'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { libp2pChannels } from '../../packages/dht/network/src/libp2p/channels.ts'
-import { Secret } from '../../packages/interfaces/library/src/topics/swarm/greeting.ts'
+import { Secret } from '../../packages/node/topics/src/swarm/greeting.ts'
 import { until } from '../support/wait.ts'
 import { startNode } from './nodes.ts'
 

@@ -1,6 +1,6 @@
 // Draws histories from a seed. Simulating a network costs more than its objects do, so the
 // histories of one seed share a network and its partitions.
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { BEAT_MS, type Change, type Code, OFFSETS, type Request, timeOf } from './model/terms.ts'
 
 /** The links during one beat. A site is a pair of nodes, which is enough for a quorum. */

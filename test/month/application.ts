@@ -1,7 +1,7 @@
 // The application that a cluster serves for a month. Every beat does the same work under new keys,
 // and everything that it creates ends within four days, so the cluster has no reason to grow. The
 // ledger notes what the cluster has acknowledged.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { HalleyError } from 'halley'
 import type { TestNetwork, TestNode } from '../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../support/class-code.ts'

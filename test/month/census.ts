@@ -7,7 +7,7 @@
 // entries of a WeakMap, which end with their keys, nor the local variables of an `async` function
 // that waits.
 import { type Runtime, Session } from 'node:inspector'
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 
 /**
  * The number of values in each table, at any depth. A table is named by the last two fields or

@@ -1,7 +1,7 @@
 // The checks of the simulated month notice what they are meant to.
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import type { TestNode } from '../../packages/measuring/testing/src/index.ts'
 import { assembleNetwork } from '../../packages/measuring/testing/src/network.ts'
 import { takeCensus } from './census.ts'

@@ -1,6 +1,6 @@
 // A class that leaks in every way that the census has to see. Its own module keeps the test
 // runner's tables out of reach.
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 
 const ofModule: number[] = []
 

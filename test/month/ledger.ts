@@ -1,7 +1,7 @@
 // What the cluster has acknowledged, and so what a read has to return: no write is lost, and
 // nothing that was deleted or has expired returns.
 import { inspect, isDeepStrictEqual } from 'node:util'
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { HalleyError } from 'halley'
 import type { TestNode } from '../../packages/measuring/testing/src/index.ts'
 

@@ -1,6 +1,6 @@
 // What the month measures of its cluster: health, repair, disks, memory and traffic.
 import { encodeMessage, encodeRecord, type Message } from '@halley/model'
-import { bySection } from '@halley/model/problems'
+import { bySection } from '@halley/node/problems'
 import type { HealthView } from 'halley'
 import type { assembleNetwork } from '../../packages/measuring/testing/src/network.ts'
 import { VALUE_BYTES } from './application.ts'

@@ -6,8 +6,9 @@
 // shifts all wall clocks are set forward, to the next shift or to the next timer of an object.
 // Lifetimes, timers and the grace time thus see the whole month, whereas intervals on the monotonic
 // clock see little more than the shifts.
-import { NODE_DEFAULTS } from '@halley/cores'
-import { createPrng, type Prng } from '@halley/model'
+
+import { createPrng, type Prng } from '@halley/basics'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import type { TestNode } from '../../packages/measuring/testing/src/index.ts'
 import { assembleNetwork } from '../../packages/measuring/testing/src/network.ts'
 import { Application, WEBHOOKS } from './application.ts'

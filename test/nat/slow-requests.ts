@@ -1,8 +1,8 @@
 // A laptop on a line of 1 Mbit/s puts and gets values that take seconds. Its servers are healthy,
 // so no request may fail over, or be sent twice.
 import assert from 'node:assert/strict'
-import { groupName } from '@halley/cores'
 import { orderedKey } from '@halley/model'
+import { groupName } from '@halley/node/cores'
 import { groupOf } from '@halley/order'
 import type { Internet } from '../support/internet.ts'
 import { eventually, until } from '../support/wait.ts'

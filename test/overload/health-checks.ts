@@ -1,8 +1,9 @@
 // Runs the real health checks on a simulated node. They ask other nodes after each suspicion, so
 // they are part of the work that a failure creates.
+
+import type { Prng } from '@halley/basics'
 import type { LoadMeter } from '@halley/clock'
-import type { Node } from '@halley/cores'
-import type { Prng } from '@halley/model'
+import type { Node } from '@halley/node/cores'
 import type { World } from '@halley/simulator'
 import { Copies, Counters, Health, type HealthClock, OperatorRequests } from 'halley/simulated'
 import type { Server } from './server.ts'

@@ -3,8 +3,10 @@
 // (gateway/src/access/overload.ts). Those files need the real event loop. The queue itself is the
 // real one.
 
-import { type ClientRequest, type ClientResponse, type Millis, RequestQueue } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { ClientRequest, ClientResponse } from '@halley/model'
 import type { Cpu, Host, World } from '@halley/simulator'
+import { RequestQueue } from '../../packages/interfaces/gateway/src/access/request-queue.ts'
 
 // These have the names and values of the constants in the modelled files.
 const SAMPLE_MS = 100

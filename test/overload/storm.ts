@@ -3,15 +3,9 @@
 // result depends only on the settings.
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { NODE_DEFAULTS, Node } from '@halley/cores'
-import {
-  type ClientResponse,
-  createPrng,
-  encodeValue,
-  type Key,
-  type Millis,
-  type Prng
-} from '@halley/model'
+import { createPrng, type Millis, type Prng } from '@halley/basics'
+import { type ClientResponse, encodeValue, type Key } from '@halley/model'
+import { NODE_DEFAULTS, Node } from '@halley/node/cores'
 import { Cpu, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import { beginHealthChecks } from './health-checks.ts'
 import { type Outcome, PATIENCE_MS, Server } from './server.ts'

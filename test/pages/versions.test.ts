@@ -2,7 +2,7 @@
 // each other.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ownPeerVersion } from '@halley/model'
+import { ownPeerVersion } from '@halley/membership'
 import manifest from '../../package.json' with { type: 'json' }
 import { LATEST_FORMAT } from '../../packages/dht/storage/src/format.ts'
 import { pageOf } from './blocks.ts'

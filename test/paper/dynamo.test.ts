@@ -3,8 +3,8 @@
 // from Dynamo, the name of the test says so.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { NODE_DEFAULTS, Ring } from '@halley/cores'
 import { merge, recordOverflow, VECTOR_ENTRIES } from '@halley/model'
+import { NODE_DEFAULTS, Ring } from '@halley/node/cores'
 import { Town } from '../../packages/dht/membership/test/words.ts'
 import { record, show, showVector } from '../../packages/dht/model/test/words.ts'
 import { contextOf, told, values } from '../../packages/dht/request-path/test/words.ts'

@@ -3,7 +3,7 @@
 // thing, so each result of a query, called or watched, must be that list or an error.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { HalleyError } from 'halley'
 import { LISTING } from '../../packages/ordered/classes/src/classes/computed-index.ts'

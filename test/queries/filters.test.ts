@@ -1,8 +1,9 @@
 // Filters and lists of values in the test network, compared with a plain model.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createPrng } from '@halley/basics'
 import type { IndexFilter, IndexQuery } from '@halley/class-model'
-import { createPrng, type Value } from '@halley/model'
+import type { Value } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { classCode } from '../support/class-code.ts'
 

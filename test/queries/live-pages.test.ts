@@ -4,8 +4,9 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
+import { createPrng } from '@halley/basics'
 import { Indexer, type IndexItem, type IndexQuery, isInSpan } from '@halley/class-model'
-import { createPrng, encodeValue } from '@halley/model'
+import { encodeValue } from '@halley/model'
 import { HalleyError } from '../../packages/interfaces/client/src/errors.ts'
 import {
   type LivePages,

@@ -19,13 +19,10 @@ import {
   startBrowser
 } from '../../packages/interfaces/client/test/browser.ts'
 import { ask, bearer, fileOf } from '../../packages/interfaces/gateway/test/served.ts'
-import {
-  IdentityProvider,
-  inSeconds
-} from '../../packages/interfaces/library/test/identity-provider.ts'
-import { Nodes } from '../../packages/interfaces/library/test/ordered-nodes.ts'
 import { captured } from '../../packages/tools/cli/test/captured.ts'
 import { classCode } from '../support/class-code.ts'
+import { IdentityProvider, inSeconds } from '../support/identity-provider.ts'
+import { Nodes } from '../support/ordered-nodes.ts'
 import { LIMIT_MS, until } from '../support/wait.ts'
 
 /** What the page of the test has. */

@@ -46,7 +46,7 @@ const SLOW: readonly string[] = [
   'packages/interfaces/library/test/{event-monitor,topics/*}.test.ts',
   'packages/dht/membership/test/{clocks,coordinates,counts,gossip,overlay}.test.ts',
   'packages/dht/{model/test/hostile-bytes,replication/test/{outages,revision-random}}.test.ts',
-  'packages/interfaces/cores/test/memory.test.ts',
+  'packages/node/node/test/cores/memory.test.ts',
   'packages/measuring/lab/test/!(matrix|metrics|read).test.ts',
   'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/ordered/order/test/{clocks,creation,full-disk,hostile,indexes,limits}.test.ts',
@@ -137,9 +137,9 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
 /** Files that need a process of their own. */
 const ALONE: readonly string[] = [
   // This file measures the heap.
-  'packages/interfaces/cores/test/memory.test.ts',
+  'packages/node/node/test/cores/memory.test.ts',
   // This file moves the monotonic clock.
-  'packages/interfaces/library/test/stand-in-wait.test.ts',
+  'test/features/replication/stand-in-wait.test.ts',
   // Each of these takes as long as a whole job of its tier.
   'packages/tools/cli/test/demo.test.ts',
   'packages/measuring/simulator/test/mutations.test.ts'

@@ -8,7 +8,6 @@
 //   cluster.kill('B')                          messages to B are lost, and its peers are told
 //   cluster.get('C', 'k')                      → the response
 import assert from 'node:assert/strict'
-import { type Input, Node, type NodeInit, type NodeOptions, type WatchCursor } from '@halley/cores'
 import {
   type Caller,
   type ClientRequest,
@@ -26,6 +25,13 @@ import {
   type PutRequest,
   type Value
 } from '@halley/model'
+import {
+  type Input,
+  Node,
+  type NodeInit,
+  type NodeOptions,
+  type WatchCursor
+} from '@halley/node/cores'
 import type { Invocation, Outcome } from '@halley/objects'
 import { actor } from '../../packages/dht/model/test/words.ts'
 import type { NodeLike } from '../../packages/measuring/simulator/src/world/host.ts'

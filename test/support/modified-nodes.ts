@@ -1,8 +1,8 @@
 // Real nodes on loopback whose behaviour a test changes: it rewrites what a node sends, or makes it
 // send what it never would.
 
-import { type Effect, type Input, Node } from '@halley/cores'
 import type { Message, NodeId } from '@halley/model'
+import { type Effect, type Input, Node } from '@halley/node/cores'
 import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
 import { until } from './wait.ts'
 

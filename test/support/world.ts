@@ -2,8 +2,9 @@
 // Tests of the cores script it.
 
 import assert from 'node:assert/strict'
-import type { NodeOptions } from '@halley/cores'
-import { createPrng, type Millis, type NodeId } from '@halley/model'
+import { createPrng, type Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
+import type { NodeOptions } from '@halley/node/cores'
 import { Agenda } from '../../packages/measuring/simulator/src/world/agenda.ts'
 import { EPOCH_MS } from '../../packages/measuring/simulator/src/world/clock.ts'
 import {

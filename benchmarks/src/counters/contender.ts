@@ -1,7 +1,7 @@
 // What the suite `counters` needs of a system: nodes that keep durable counters, and the HTTP
 // request that raises one.
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { Pipe } from '../../../test/force/proxy/pipe.ts'
 import { FAIR } from '../../../test/force/proxy/weather.ts'
 import { eventually } from '../../../test/support/wait.ts'

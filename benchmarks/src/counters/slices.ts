@@ -1,6 +1,6 @@
 // Clients that load a contender in slices of a fraction of a second, which wrk cannot. They keep
 // their connections until the nodes end.
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { repeatFor } from '../requests.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
 import type { Contender } from './contender.ts'

@@ -5,7 +5,7 @@
 // loop, each request has a scheduled time from which its latency counts, so a system that stalls is
 // not rewarded with fewer requests (no coordinated omission).
 import { setImmediate, setTimeout } from 'node:timers/promises'
-import { createPrng, type Prng } from '../../../packages/dht/model/src/prng.ts'
+import { createPrng, type Prng } from '../../../packages/dht/basics/src/prng.ts'
 import { repeat } from '../requests.ts'
 import type { System } from '../systems/system.ts'
 

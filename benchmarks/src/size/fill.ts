@@ -5,10 +5,10 @@ import { randomBytes } from 'node:crypto'
 import { constants, existsSync } from 'node:fs'
 import { copyFile, mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Counts } from '@halley/basics'
 import {
   applyEdits,
   type Content,
-  Counts,
   EMPTY_RECORD,
   encodeValue,
   type ObjectRecord,
@@ -24,7 +24,7 @@ import { StoredBytes } from '../../../packages/dht/replication/src/replica/store
 import { Trees } from '../../../packages/dht/replication/src/replica/trees.ts'
 import { openLmdbStorage, type Storage } from '../../../packages/dht/storage/src/index.ts'
 import { openLmdbEngine } from '../../../packages/dht/storage/src/lmdb/engine.ts'
-import { load, store } from '../../../packages/interfaces/library/src/driver/disk/disk.ts'
+import { load, store } from '../../../packages/node/node/src/driver/disk/disk.ts'
 import { repeat } from '../requests.ts'
 
 export const DATABASE = 'halley.mdb'

@@ -1,7 +1,7 @@
 // The clients of the suite `size`. Requests begin at a fixed rate, and their latency counts from
 // when they were due. So a node that freezes is charged for every request that it delays.
 import { setTimeout } from 'node:timers/promises'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
 import { isPlain, keyOf, VALUE } from './fill.ts'
 

@@ -4,8 +4,8 @@
 
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
+import { createPrng } from '@halley/basics'
 import type { Client } from '@halley/client'
-import { createPrng } from '@halley/model'
 import * as Y from 'yjs'
 import { count, figure, meaningOfSpread, median, quantile, table } from '../figures.ts'
 import { cpuMsEach } from '../network/usage.ts'

@@ -103,7 +103,7 @@ type Signature = [
  */
 type PerformRequest = (request: HttpRequest, take: (part: HttpResponsePart) => void) => () => void
 
-/** `RequestOptions`, in packages/dht/model/src/http.ts. */
+/** `RequestOptions`, in packages/dht/model/src/requests/http.ts. */
 interface HttpRequest {
   url: string
   method: string

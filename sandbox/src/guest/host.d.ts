@@ -14,7 +14,7 @@ export function quietly<Result>(task: () => Result): Result
  */
 export function random(what: string, length: number): Uint8Array
 
-/** The revision of the rules that the code runs under (packages/dht/model/src/rules.ts). */
+/** The revision of the rules that the code runs under (sandbox/src/rules.ts). */
 export const rules: number
 
 /** A DOMException. Under revision 1 of the rules, it is an ordinary error with this name. */

@@ -1,6 +1,6 @@
 // Builds the scripts that run inside the interpreter. Each script is a module of this folder,
-// linked with its imports into the source of one function (packages/dht/model/src/link.ts).
-import { linkScript } from '@halley/model'
+// linked with its imports into the source of one function (sandbox/src/link.ts).
+import { linkScript } from '../link.ts'
 import { readGuestFile } from './files.ts'
 
 const scripts = new Map<string, string>()

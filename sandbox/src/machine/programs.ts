@@ -1,7 +1,7 @@
 // LRU cache of programs: the code of objects, loaded into a snapshot of the interpreter's heap
 // (program.ts). Load errors are cached too, because parsing invalid code can use up the whole load
 // budget.
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import { type Limits, SANDBOX_LIMITS } from '../limits.ts'
 import { formatNumber } from './exhaustion.ts'
 import type { Images } from './image.ts'

@@ -10,7 +10,9 @@
 // data of comet.answer]; and the copies of data that these refer to. The input messages `object`
 // and `event` begin with the former state and the former `local`. A "loss" is an instance of a
 // JavaScript class that serialising would damage, as by dropping its methods (losses.ts).
-import { areSameRuns, type Mutable } from '@halley/model'
+
+import type { Mutable } from '@halley/basics'
+import { areSameRuns } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'

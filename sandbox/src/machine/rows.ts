@@ -1,8 +1,9 @@
 // The interpreter's side of `comet.rows`: checks a handler's arguments, charges steps, and puts the
 // rows that it reads into its heap. The rows themselves are in the caller's thread (../rows.ts).
 // Writes are buffered, and sent there with the next read or when the handler ends.
+
+import { nearestName } from '@halley/basics/spelling'
 import type { RowRange } from '@halley/model'
-import { nearestName } from '@halley/model/spelling'
 import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
 import type { Row, RowChannel, RowExchange, RowRead, RowWrite } from '../rows.ts'
 import { ValueReader } from '../values/decode.ts'

@@ -6,7 +6,7 @@
 // (../old-data/marked-limits.ts). It then pauses between two jobs. The other jobs stay queued in
 // the kept heap, and the next event continues with them, so the function notices nothing.
 import { hash } from 'node:crypto'
-import { RULES } from '@halley/model'
+import { RULES } from '../rules.ts'
 import { SourceMap } from '../source-map.ts'
 import type { Pause, Turn } from '../web/services.ts'
 import { CleanupContext } from './cleanup-context.ts'

@@ -16,8 +16,9 @@
 // steps. While the bucket is empty, workers run everything.
 
 import { setImmediate } from 'node:timers/promises'
+import { TokenBucket } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { BUCKET_PIN, TokenBucket } from '@halley/model'
+import { BUCKET_PIN } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { ATTEMPT } from '../limits.ts'
 import { type Bounds, BUCKET_BOUNDS, DEPLOYED_BOUNDS, STRANGERS_BOUNDS } from '../machine/bounds.ts'

@@ -10,8 +10,8 @@
 // Anything else is attempted in this thread (attempts.ts), which costs the least. The choice never
 // changes an outcome.
 import { availableParallelism } from 'node:os'
+import { TokenBucket } from '@halley/basics'
 import { threadMicros } from '@halley/clock'
-import { TokenBucket } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { ATTEMPT, BATCH, DEPLOYED_ATTEMPT, type RunLimits } from '../limits.ts'
 

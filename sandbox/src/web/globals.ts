@@ -5,16 +5,9 @@
 //
 // The default export of a script holds its globals. ../guest/host.d.ts declares the services that
 // it can import.
-import {
-  BYTE_METHODS,
-  declaredRules,
-  isBundle,
-  isWorkflow,
-  meaningOf,
-  RULES,
-  requestedGroups
-} from '@halley/model'
+import { BYTE_METHODS, isBundle, isWorkflow, meaningOf, requestedGroups } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
+import { declaredRules, RULES } from '../rules.ts'
 import { readStreamsLibrary } from './streams-library.ts'
 
 const GROUPS = [
@@ -30,7 +23,7 @@ const GROUPS = [
 
 /**
  * These groups would change what stored code means, so a bundle asks for them by name, in a comment
- * that the bundler writes (packages/dht/model/src/bundle.ts). Later ones may use earlier ones.
+ * that the bundler writes (packages/dht/model/src/record/bundle.ts). Later ones may use earlier ones.
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url', 'uint8array'],
@@ -62,7 +55,7 @@ export interface Globals {
 
 /**
  * The globals that the code mentions or asks for, under the rules that it declares
- * (packages/dht/model/src/rules.ts).
+ * (sandbox/src/rules.ts).
  */
 export function globalsFor(code: string): Globals {
   const mentioned: string[] = GROUPS.filter(([names]) => names.test(code)).map(

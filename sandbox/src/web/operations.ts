@@ -4,8 +4,8 @@
 // The operands come from a handler, so they are untrusted and may have any type. The handler pays
 // in advance, in steps of its budget. A step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
+import { unknownName } from '@halley/basics/spelling'
 import { WARNING_PREFIX } from '@halley/model'
-import { unknownName } from '@halley/model/spelling'
 import type { Value } from '../values/value.ts'
 import { fromBase64, fromHex } from './byte-text.ts'
 import { parseMultipart, parseUrlencoded } from './forms.ts'

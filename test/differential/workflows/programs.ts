@@ -1,6 +1,6 @@
 // Draws workflows, and what happens to their runs. A program is a tree, which `sourceOf` prints for
 // Halley and reference.ts interprets.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 
 /**
  * Inputs come at ticks, and timers are due between them, so that no result depends on the latency

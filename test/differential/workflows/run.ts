@@ -2,7 +2,7 @@
 // cancellations in a simulated network and in the reference, and compares what they do. The runs
 // restart themselves, and the network makes them replay at random.
 import assert from 'node:assert/strict'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { classCode } from '../../support/class-code.ts'
 import { ANSWER_MS, drawProgram, sourceOf, TICK_MS, TICKS } from './programs.ts'

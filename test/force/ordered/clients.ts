@@ -5,7 +5,7 @@
 // attempts stay open. So duplicates race, and nodes on the wrong side of a split get their chance
 // to answer wrongly.
 import { setTimeout } from 'node:timers/promises'
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { count } from '../report.ts'
 import type { Seen } from './check.ts'
 

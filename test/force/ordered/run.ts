@@ -1,7 +1,7 @@
 // `npm run force -- ordered`: clients use ordered objects while faults happen one at a time. At the
 // end every node is replaced in turn.
 import { setTimeout } from 'node:timers/promises'
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { restoreEach } from '../backups.ts'
 import type { Violation } from '../check.ts'
 import type { Cluster } from '../cluster.ts'

@@ -7,7 +7,7 @@ import {
   type Server,
   type Socket
 } from 'node:net'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { dialler } from './dialler.ts'
 import { Pipe } from './pipe.ts'
 import { FAIR, type Weather } from './weather.ts'

@@ -2,7 +2,7 @@
 // give (weather.ts). The end of a connection is delayed in the same way: if the link is cut, the
 // other side does not learn that a node has died.
 import type { Socket } from 'node:net'
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { type Weather, wayMs } from './weather.ts'
 
 type Piece = { readonly dueMs: number; readonly what: Buffer | 'end' | 'broken' }

@@ -2,7 +2,7 @@
 //
 // TCP hides a loss from its users, who only notice a delay. So a loss is simulated as the time
 // until TCP retransmits. All bytes after the lost ones wait as well.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 
 export interface Weather {
   /** Whether the link is cut. Bytes and new connections wait until it is not. */

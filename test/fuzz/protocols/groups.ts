@@ -1,7 +1,9 @@
 // The messages about groups of ordered objects, which travel in the message `ordered` (node.ts
 // sends it). The fuzzer invites the node into groups, learns its members from the answers, and then
 // plays their leader, their follower and their client.
-import { encodeValue, type Message, orderedKey, type Prng } from '@halley/model'
+
+import type { Prng } from '@halley/basics'
+import { encodeValue, type Message, orderedKey } from '@halley/model'
 import type {
   GroupMessage,
   GroupMessageBody

@@ -3,8 +3,9 @@
 import { createHash, createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
+import type { Prng } from '@halley/basics'
 import { wallMs } from '@halley/clock'
-import { encodeContext, type Prng } from '@halley/model'
+import { encodeContext } from '@halley/model'
 import { keyIn, SOURCES, VALUES } from '../objects.ts'
 import {
   bytes,

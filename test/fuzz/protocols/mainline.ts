@@ -1,8 +1,8 @@
 // The Mainline DHT: all queries (BEP 5, 33, 44, 51), and answers to the node's own pings and
 // searches.
 import { createHash, sign } from 'node:crypto'
+import type { Prng } from '@halley/basics'
 import { compactOf, type Dictionary, decode, encode } from '@halley/mainline'
-import type { Prng } from '@halley/model'
 import { bytes, fieldsOf, isRecord, odd, oddNumber, rarelyDamaged, textOf } from '../odd.ts'
 import type { Prepare, Turn } from '../session.ts'
 import { type Endpoint, endpointOf, Udp } from '../wire.ts'

@@ -4,8 +4,13 @@ import { BITTORRENT_ERRORS } from '../../../packages/applications/bittorrent/src
 import { LIBRARY_ERRORS } from '../../../packages/dht/local-client/src/errors.ts'
 import { MAINLINE_ERRORS } from '../../../packages/dht/mainline/src/errors.ts'
 import { MODEL_ERRORS } from '../../../packages/dht/model/src/errors.ts'
-import { FAILURES } from '../../../packages/dht/model/src/failure.ts'
-import { type Effect, effectOf, RETRIES, retryOf } from '../../../packages/dht/model/src/retries.ts'
+import { FAILURES } from '../../../packages/dht/model/src/requests/failure.ts'
+import {
+  type Effect,
+  effectOf,
+  RETRIES,
+  retryOf
+} from '../../../packages/dht/model/src/requests/retries.ts'
 import { NETWORK_ERRORS } from '../../../packages/dht/network/src/errors.ts'
 import { CALL_ERRORS } from '../../../packages/dht/objects/src/errors.ts'
 import { STORAGE_ERRORS } from '../../../packages/dht/storage/src/errors.ts'
@@ -29,7 +34,7 @@ interface Explanation {
   /** The node handles this error itself, so no user has to look it up. */
   readonly isInternal?: true
   /**
-   * The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts
+   * The same step may succeed later. For the codes of requests, packages/dht/model/src/requests/retries.ts
    * says that.
    */
   readonly retry?: true

@@ -1,6 +1,7 @@
 // Generates the site's page of metrics from the help text that a node reports with each metric.
+
+import { TROUBLE } from '@halley/node/trouble'
 import { COUNTERS } from 'halley/internal'
-import { TROUBLE } from 'halley/trouble'
 import type { Metric } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 

@@ -1,8 +1,8 @@
 // Generates the site's page of options, and docs/reference/tuning.md, from the flags' `--help`
 // texts and the doc comments of the libraries' options.
 
-import { NODE_DEFAULTS } from '@halley/cores'
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox/internal'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../../packages/tools/cli/src/program.ts'

@@ -6,8 +6,8 @@
 // objects drop them (swarm/places.ts). The tables keep them, and list them last (table/peers.ts). A
 // tracker object that keeps its peers makes its own rules.
 
+import { CountMap } from '@halley/basics'
 import { holderOf, isLocal } from '@halley/mainline'
-import { CountMap } from '@halley/model'
 
 export const PEERS_PER_ADDRESS = 4
 

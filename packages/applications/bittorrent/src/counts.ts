@@ -1,7 +1,8 @@
 // The counters and gauges of the BitTorrent gateway, each with its description. The site's page of
 // metrics and `/metrics` show them.
+
+import { Counts } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { Counts } from '@halley/model'
 import { Announcements } from './inspect/announcements.ts'
 
 const BITTORRENT_COUNTS = {

@@ -1,5 +1,7 @@
 // The errors of the BitTorrent gateway. The codes are stable, because callers switch on them.
-import { CodedError, defined, ModelError } from '@halley/model'
+
+import { defined } from '@halley/basics'
+import { CodedError, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
 
 /** docs/reference/errors.md is generated from this table. */

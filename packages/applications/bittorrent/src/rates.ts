@@ -5,8 +5,8 @@
 // rate. It can do so only while the common bucket is more than half full, which leaves the other
 // half to the others.
 
+import { LruMap, type Rate, TokenBucket } from '@halley/basics'
 import { holderOf, isLocal } from '@halley/mainline'
-import { LruMap, type Rate, TokenBucket } from '@halley/model'
 import { MAX_ADDRESSES } from './mainline/limits.ts'
 
 export interface Rates {

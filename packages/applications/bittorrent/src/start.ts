@@ -14,8 +14,8 @@
 
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
+import { defined } from '@halley/basics'
 import { every, guarded, type LoadMeter, steadyMs, wallMs } from '@halley/clock'
-import { defined } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
 import { checkTrackerCode } from './choice/tracker-object.ts'

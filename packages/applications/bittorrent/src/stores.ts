@@ -6,8 +6,9 @@
 //   only chooses     the same               the same           it, at this gateway (choice/)
 //   keeps peers      its objects (swarm/)   its objects        each swarm's object
 
+import { LruMap } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { LruMap, TRACKER_PREFIX } from '@halley/model'
+import { TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { PEERS_PER_ADDRESS } from './address-limit.ts'
 import { chosenSwarms } from './choice/chooser.ts'

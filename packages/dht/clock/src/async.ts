@@ -3,7 +3,7 @@
 //
 // Nothing here sets a timer. The caller passes its own `sleep`, because a node of the test network
 // runs on simulated time. The formula for the pauses is `backoffMs` in
-// packages/dht/model/src/retries.ts, where the synchronous cores can use it too.
+// packages/dht/model/src/requests/retries.ts, where the synchronous cores can use it too.
 
 export interface RetryPolicy {
   /**

@@ -2,7 +2,8 @@
 // It serves requests to objects (client.ts) and query functions
 // (packages/ordered/classes/src/queries).
 
-import { type Caller, type Login, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
+import type { Mutable } from '@halley/basics'
+import { type Caller, type Login, loginOf, PROOF_CHARACTERS } from '@halley/model'
 import { checked, HalleyError, invalidRequest } from './errors.ts'
 import type { WatchOptions } from './options.ts'
 import { verifiedId } from './users.ts'

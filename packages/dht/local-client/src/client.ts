@@ -3,6 +3,7 @@
 // the local node, and decodes the response into a result or a HalleyError.
 
 import { randomBytes } from 'node:crypto'
+import { defined, type Millis, type Mutable } from '@halley/basics'
 import {
   type Attempt,
   type Caller,
@@ -16,7 +17,6 @@ import {
   decodeContext,
   decoderOf,
   decodeValue,
-  defined,
   durationMs,
   type EncodedValue,
   encodeContext,
@@ -33,8 +33,6 @@ import {
   isPlainObject,
   type Key,
   type Login,
-  type Millis,
-  type Mutable,
   mayTakeEffect,
   NO_USAGE,
   OBJECT_LIMITS,
@@ -145,7 +143,7 @@ export interface Asked {
   audience?(): readonly string[]
 }
 
-/** The identity provider of a node (packages/interfaces/library/src/auth/sign-in/provider.ts). */
+/** The identity provider of a node (packages/node/node/src/auth/sign-in/provider.ts). */
 export interface SignIn {
   /** @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE */
   verify(jwt: string): Promise<{ readonly login: Login }>
@@ -165,7 +163,7 @@ type LimitsOf = (key: Key, isDeployed?: boolean) => ObjectLimits | undefined
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
 /**
- * The reads of instances that the node makes on behalf of other code (dht/model/src/reads.ts). They
+ * The reads of instances that the node makes on behalf of other code (dht/objects/src/read-requests.ts). They
  * are not methods of `Client`, because that class is exported to programs.
  */
 interface InstanceReads {
@@ -536,7 +534,7 @@ export class Client {
   /**
    * Stores versions from an export.
    * @param staged the token of the object's rows, if they were uploaded beforehand (the library's
-   *   backup/rows.ts)
+   *   backups/rows.ts)
    */
   async restore(
     key: string,

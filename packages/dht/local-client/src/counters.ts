@@ -1,7 +1,7 @@
 // The counters of the driver and its adapters, which do a node's I/O. The state machines (cores)
 // have counters of their own.
 
-import { Counts } from '@halley/model'
+import { Counts } from '@halley/basics'
 import { Timings } from './timings.ts'
 
 export const DRIVER_COUNTS = {

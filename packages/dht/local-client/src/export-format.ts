@@ -1,13 +1,14 @@
 // The export format of objects, with the conversions in both directions and the paging of an export
 // over many nodes. An exported object has everything that belongs to it, but not the metadata of
 // its copies. Its versions are plain values, so that other programs can read and write them.
+
+import { defined, type Millis } from '@halley/basics'
 import {
   type Actor,
   besidesValue,
   CONTENT_FIELDS,
   decodeRecord,
   decodeValue,
-  defined,
   type ExportedRow,
   encodedToJson,
   encodeRecord,
@@ -16,7 +17,6 @@ import {
   exportedSiblings,
   fromLegacyCode,
   type Key,
-  type Millis,
   ModelError,
   NODE_ID_CHARACTERS,
   type NodeId,
@@ -325,7 +325,7 @@ const ACTOR: Actor = '0000000000000001'
 /**
  * The versions as a record, without those that have expired.
  * @param staged the token under which the object's rows were uploaded beforehand (the library's
- *   backup/rows.ts). It travels in the field `born`.
+ *   backups/rows.ts). It travels in the field `born`.
  * @throws HalleyError or ModelError if a part of them is wrong
  */
 export function recordOf(

@@ -1,7 +1,7 @@
 // Refuses the options that a method does not have. An untyped program may misspell a condition such
 // as `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run
 // unrestricted.
-import { type OptionNames, unknownOption, warnOnce } from '@halley/model/spelling'
+import { type OptionNames, unknownOption, warnOnce } from '@halley/basics/spelling'
 import { invalidRequest } from './errors.ts'
 import type {
   CallOptions,

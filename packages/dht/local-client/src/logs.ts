@@ -9,7 +9,9 @@
 // Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones
 // are dropped. If all objects together have too many, the object that logged least recently loses
 // its lines.
-import { bareKey, type Failure, LruMap, orderedKey, WARNING_PREFIX } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { bareKey, type Failure, orderedKey, WARNING_PREFIX } from '@halley/model'
 import type { Invocation, ObjectsEffect } from '@halley/objects'
 import type { Outcome, StoredOutcome } from '@halley/sandbox'
 import { methodOf, namedFailure } from './calls/method-names.ts'

@@ -15,7 +15,8 @@ import {
   sign,
   verify
 } from 'node:crypto'
-import { LruMap, SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
+import { LruMap } from '@halley/basics'
+import { SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
 import { HalleyError, invalidRequest } from './errors.ts'
 
 /** The private key as PEM (PKCS #8), and the public key in the form that nodes are given. */

@@ -1,5 +1,7 @@
 // Makes and reads the proofs of an owner's key. dht/model/src/record/ownership.ts has the format
 // for single objects, and ordered/classes/src/classes/owners.ts that for classes.
+
+import type { Millis } from '@halley/basics'
 import { wallMs } from '@halley/clock'
 import {
   AUDIENCE_CHARACTERS,
@@ -7,7 +9,6 @@ import {
   type ClaimableRequest,
   encodeValue,
   isOwned,
-  type Millis,
   NOBODY,
   type OwnerClaim,
   orderedKey,

@@ -1,4 +1,6 @@
 // Turns the responses of the node into the results that programs get.
+
+import type { Mutable } from '@halley/basics'
 import {
   type ClientResponse,
   decodeValue,
@@ -7,7 +9,6 @@ import {
   isConflict,
   isOrdered,
   type Key,
-  type Mutable,
   type Reply,
   type ResultDecoder,
   showDot,

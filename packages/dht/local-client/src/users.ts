@@ -1,7 +1,8 @@
 // Signs requests as a user of `halley-dht/client`. The client signs with Web Crypto, which is
 // asynchronous. A node signs at once with the same key, so that its requests keep their order.
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto'
-import { type Attempt, type ClientRequest, type Millis, sha256 } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type Attempt, type ClientRequest, sha256 } from '@halley/model'
 import { proofOf } from '@halley/request-path'
 import { invalidRequest } from './errors.ts'
 import type { PutOptions } from './options.ts'

@@ -5,8 +5,8 @@
 // Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement
 // Proposal).
 import { isIP, isIPv6 } from 'node:net'
+import { memoize } from '@halley/basics'
 import type { Holder } from '@halley/membership'
-import { memoize } from '@halley/model'
 import { canonicalIp, ipText, parseIpv6 } from '@halley/network/ip'
 import { invalidAddress } from './errors.ts'
 

@@ -1,7 +1,7 @@
 // `halley-dht/bittorrent`: announces info-hashes in the Mainline DHT, and finds their peers.
 import { setMaxListeners } from 'node:events'
+import { type OptionNames, unknownOption } from '@halley/basics/spelling'
 import { ModelError } from '@halley/model'
-import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import { listenUdp } from '@halley/network/udp'
 import { canonicalIp, type Endpoint, familyOf, showEndpoint } from './addresses.ts'
 import { Announcement } from './client/announcement.ts'

@@ -1,6 +1,6 @@
 // Finds out the address at which other nodes see this one. Each answer contains it (BEP 42). When
 // enough nodes agree, our id has to belong to that address; until then any id will do.
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import { isLocal } from './addresses.ts'
 
 export class OwnAddress {

@@ -2,8 +2,8 @@
 // libtorrent.
 import { createHash } from 'node:crypto'
 import { setImmediate as settled } from 'node:timers/promises'
+import { createPrng, TokenBucket } from '@halley/basics'
 import { compareDistance } from '@halley/membership'
-import { createPrng, TokenBucket } from '@halley/model'
 import { compactOf, type Endpoint, showEndpoint } from '../src/addresses.ts'
 import { type Encodable, encode } from '../src/bencode.ts'
 import { Bootstrap } from '../src/client/bootstrap.ts'

@@ -1,6 +1,6 @@
 // The counters that this package reports as metrics, each with its help text. Every node counts
 // failure detection (liveness) and network coordinates. Gossip is counted only in a ring.
-import type { Counts } from '@halley/model'
+import type { Counts } from '@halley/basics'
 
 export const LIVENESS_COUNTS = {
   suspicions:

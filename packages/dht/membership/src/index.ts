@@ -22,8 +22,25 @@ export {
 export { type KnownPeer, Roster } from './overlay/roster.ts'
 export { type Role, Standing, type StandingEffect } from './overlay/standing.ts'
 export { Coordinates } from './peers/coordinates.ts'
+export {
+  formatPeerVersion,
+  OLDEST_PEER,
+  OWN_LEVEL,
+  ownPeerVersion,
+  type PeerVersion,
+  parsePeerVersion,
+  READ_MANY_LEVEL,
+  whyOutdated
+} from './peers/peer-version.ts'
 export { Peers, type PeersEffect } from './peers/peers.ts'
+export {
+  type QuorumSettings,
+  QuorumVote,
+  quorumSettingsOf,
+  type Vote
+} from './peers/quorum-vote.ts'
 export { type Holder, NO_SOURCE, Shares } from './peers/shares.ts'
+export { type Arrivals, Tenures } from './peers/tenures.ts'
 export type { PeerVersions, StoredVersions } from './peers/versions.ts'
 export { isGossip } from './ring/gossip.ts'
 export { Membership, type MembershipEffect, type RingStart } from './ring/membership.ts'

@@ -2,7 +2,8 @@
 // exact. Each test adds one kind of trouble.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { COORDINATE_MS, type Coordinate, createPrng, distance, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
+import { COORDINATE_MS, type Coordinate, distance } from '@halley/model'
 import * as fc from 'fast-check'
 import { Coordinates } from '../src/peers/coordinates.ts'
 

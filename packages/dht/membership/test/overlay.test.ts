@@ -1,7 +1,7 @@
 // Lookups, joins and regions, in networks of overlay cores whose messages take 10 ms.
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { createPrng, Deadlines, memoize } from '@halley/model'
+import { createPrng, Deadlines, memoize } from '@halley/basics'
 import { BUCKET_SIZE as K, nearestTo, targetOf } from '../src/overlay/distance.ts'
 import { Lookup, PATHS, WARY_MS } from '../src/overlay/lookup.ts'
 import { type ClosestOptions, Overlay } from '../src/overlay/overlay.ts'

@@ -1,8 +1,9 @@
 // Liveness and round trips use the same pings.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { OLDEST_PEER, TIMED_PING } from '@halley/model'
+import { TIMED_PING } from '@halley/model'
 import { MEMBERSHIP_DEFAULTS } from '../src/options.ts'
+import { OLDEST_PEER } from '../src/peers/peer-version.ts'
 import { Peers, type PeersEffect } from '../src/peers/peers.ts'
 
 const AT = { vector: [0, 0, 0], height: 0, error: 0.5 }

@@ -1,7 +1,8 @@
 // Which peer is pinged when, and which answers count as samples.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Coordinate, createPrng, type Message, type NodeId } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import type { Coordinate, Message, NodeId } from '@halley/model'
 import { RoundTrips } from '../src/peers/round-trips.ts'
 
 const THERE: Coordinate = { vector: [30, 40, 0], height: 1, error: 0.125 }

@@ -10,10 +10,10 @@ import {
   MEETING_MS,
   SHORTAGE_MS,
   SUCCESSION_MS,
-  Tenures,
   TRANSITION_MS
 } from '@halley/model'
 import { Standing, type StandingEffect, type StandingInit } from '../src/overlay/standing.ts'
+import { Tenures } from '../src/peers/tenures.ts'
 
 const PRIVATE = { isOpenNetwork: false }
 const TWENTY = 'abcdefghijklmnopqrst'

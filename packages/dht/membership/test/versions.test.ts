@@ -2,7 +2,7 @@
 // OLDEST_PEER here.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { OLDEST_PEER } from '@halley/model'
+import { OLDEST_PEER } from '../src/peers/peer-version.ts'
 import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
 const OLD = OLDEST_PEER

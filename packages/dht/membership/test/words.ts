@@ -1,12 +1,7 @@
 // Members in a few words, and nodes that gossip in memory: real cores, exact delivery, no clock but
 // an argument.
-import {
-  createPrng,
-  type Member,
-  type Message,
-  type NodeId,
-  type Membership as Stored
-} from '@halley/model'
+import { createPrng } from '@halley/basics'
+import type { Member, Message, NodeId, Membership as Stored } from '@halley/model'
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '../src/options.ts'
 import { Membership, type MembershipEffect, type RingStart } from '../src/ring/membership.ts'
 

@@ -1,6 +1,6 @@
 // The errors for bad input, such as an invalid key or malformed bytes. Programs act on the codes,
 // so a code never changes its meaning.
-import type { FailureCode } from './failure.ts'
+import type { FailureCode } from './requests/failure.ts'
 
 /** docs/reference/errors.md is generated from this table. */
 export const MODEL_ERRORS = {

@@ -2,7 +2,7 @@
 // replicas write and merge. Each history is played twice: on records, and on plain sets of all
 // events.
 import * as fc from 'fast-check'
-import { sha256 } from '../src/key.ts'
+import { sha256 } from '../src/record/key.ts'
 import {
   applyEdits,
   type Content,

@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  ChangedAttachments,
-  createPrng,
-  justBefore,
-  NO_ATTACHMENTS,
-  textKey
-} from '../src/index.ts'
+import { createPrng } from '@halley/basics'
+import { ChangedAttachments, justBefore, NO_ATTACHMENTS, textKey } from '../src/index.ts'
 
 test('layers of changes read like one sorted map, forwards and backwards', () => {
   for (let seed = 0; seed < 30; seed++) {

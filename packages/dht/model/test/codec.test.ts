@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { KEY_BYTES, VECTOR_ENTRIES } from '../src/limits.ts'
 import { EMPTY_RECORD } from '../src/record/record.ts'
+import { KEY_BYTES, VECTOR_ENTRIES } from '../src/settings/limits.ts'
 import {
   decodeContext,
   decodeMessage,

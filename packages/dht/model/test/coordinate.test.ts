@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { type Coordinate, distance, roundCoordinate } from '../src/coordinate.ts'
-import { COORDINATE_MS } from '../src/limits.ts'
+import { type Coordinate, distance, roundCoordinate } from '../src/peers/coordinate.ts'
+import { COORDINATE_MS } from '../src/settings/limits.ts'
 import { decodeMessage, encodeMessage } from '../src/wire/codec.ts'
 
 const at = (vector: readonly number[], height = 0): Coordinate => ({ vector, height, error: 0.5 })

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as fc from 'fast-check'
-import { VALUE_DEPTH } from '../src/limits.ts'
+import { VALUE_DEPTH } from '../src/settings/limits.ts'
 import { encodedToJson } from '../src/values/encoded-json.ts'
 import { toJson, toPlainJson } from '../src/values/json.ts'
 import { decodeValue, encodeValue, type Value } from '../src/values/value.ts'

@@ -2,7 +2,7 @@
 // histories, limits, and many random partitions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createPrng } from '../src/prng.ts'
+import { createPrng } from '@halley/basics'
 import { dotSetOf, hasDot, intersects, isSubset, unionOf } from '../src/record/dot-set.ts'
 import { combine } from '../src/record/reconcile.ts'
 import {

@@ -2,6 +2,7 @@
 // is refused.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { ObjectRecord } from '../src/record/record.ts'
 import {
   HANDLER_CHARACTERS,
   HANDLERS,
@@ -14,9 +15,8 @@ import {
   VALUE_BYTES,
   VECTOR_COUNTER,
   VECTOR_ENTRIES
-} from '../src/limits.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
-import type { ObjectRecord } from '../src/record/record.ts'
+} from '../src/settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../src/settings/object-limits.ts'
 import {
   decodeMembership,
   decodeMessage,

@@ -1,8 +1,8 @@
 // Which texts are keys, and which are not.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { compareKeys, keyBytes, parseKey, sha256 } from '../src/key.ts'
-import { KEY_BYTES } from '../src/limits.ts'
+import { compareKeys, keyBytes, parseKey, sha256 } from '../src/record/key.ts'
+import { KEY_BYTES } from '../src/settings/limits.ts'
 
 it('keys sort by their bytes, also beyond the surrogates', () => {
   const sorted = ['B', 'a', 'ab', 'ü', '\ud7ff', '\uffff', '😀', '😀a', '😁']

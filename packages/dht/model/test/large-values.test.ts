@@ -2,18 +2,18 @@
 // records, and how their bytes are shared.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { sha256 } from '../src/key.ts'
+import type { Message } from '../src/peers/message.ts'
+import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
+import { sha256 } from '../src/record/key.ts'
+import { applyEdits, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
+import { NO_USAGE } from '../src/requests/response.ts'
 import {
   LARGE_RECORD_BYTES,
   LARGE_SIBLINGS_BYTES,
   PLAIN_VALUE_BYTES,
   VALUE_BYTES
-} from '../src/limits.ts'
-import type { Message } from '../src/message.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
-import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
-import { applyEdits, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
-import { NO_USAGE } from '../src/response.ts'
+} from '../src/settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../src/settings/object-limits.ts'
 import {
   decodeMessage,
   decodeRecord,

@@ -3,7 +3,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { sha256 } from '../src/key.ts'
+import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
+import { sha256 } from '../src/record/key.ts'
+import {
+  applyEdits,
+  EMPTY_RECORD,
+  merge,
+  type ObjectRecord,
+  type Sibling
+} from '../src/record/record.ts'
 import {
   CODE_BYTES,
   HANDLER_CHARACTERS,
@@ -15,16 +23,8 @@ import {
   VALUE_BYTES,
   VECTOR_COUNTER,
   VECTOR_ENTRIES
-} from '../src/limits.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
-import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
-import {
-  applyEdits,
-  EMPTY_RECORD,
-  merge,
-  type ObjectRecord,
-  type Sibling
-} from '../src/record/record.ts'
+} from '../src/settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../src/settings/object-limits.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
 import { actor, life } from './words.ts'
 

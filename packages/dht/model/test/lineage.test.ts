@@ -2,8 +2,8 @@
 // examples use the notation of words.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { createPrng } from '@halley/basics'
 import { toLegacyRecord } from '../src/old-data/record.ts'
-import { createPrng } from '../src/prng.ts'
 import { hasSeen, isRemnant, writesOf } from '../src/record/lineage.ts'
 import { prune } from '../src/record/pruning.ts'
 import {

@@ -1,7 +1,7 @@
 // One message of each type and form, for the tests of the codec.
 
-import type { Member } from '../src/member.ts'
-import type { Message } from '../src/message.ts'
+import type { Member } from '../src/peers/member.ts'
+import type { Message } from '../src/peers/message.ts'
 import type { Code } from '../src/record/code.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
 import { withoutSources } from '../src/record/sources.ts'

@@ -1,7 +1,7 @@
 // The dependencies that the comments in neighbour-times.ts state.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as times from '../src/neighbour-times.ts'
+import * as times from '../src/peers/neighbour-times.ts'
 
 const { ARRIVAL_MS, HANDOVER_MS, MEETING_MS, SHORTAGE_MS, TRANSITION_MS, VIEW_MS } = times
 

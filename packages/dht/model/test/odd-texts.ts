@@ -2,7 +2,7 @@
 // patterns end lines at separators, URLs reserve characters, and JavaScript sorts characters beyond
 // U+FFFF in another order than UTF-8.
 import * as fc from 'fast-check'
-import { KEY_BYTES } from '../src/limits.ts'
+import { KEY_BYTES } from '../src/settings/limits.ts'
 
 const ODD_PARTS = [
   ...'\ufeff\ufffe\uffff\ufffd\u2028\u2029\u0085\u00a0\u200b\u202e\ue000\uff5e\u{10000}\u{1f600}\u{10ffff}',

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { VECTOR_ENTRIES, VECTOR_LATEST } from '../src/limits.ts'
 import { prune } from '../src/record/pruning.ts'
 import { applyEdits, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
+import { VECTOR_ENTRIES, VECTOR_LATEST } from '../src/settings/limits.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
 import { actor, dot, record, show, sibling } from './words.ts'
 

@@ -1,7 +1,7 @@
 // How (N, R, W) are checked and completed.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { DEFAULT_QUORUM, parseQuorum } from '../src/quorum.ts'
+import { DEFAULT_QUORUM, parseQuorum } from '../src/record/quorum.ts'
 
 describe('parseQuorum', () => {
   const good: [object, string][] = [

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { TTL_MS } from '../src/limits.ts'
-import { checkDuration, parseDuration } from '../src/time.ts'
+import { TTL_MS } from '../src/settings/limits.ts'
+import { checkDuration, parseDuration } from '../src/values/duration.ts'
 
 describe('parseDuration', () => {
   const good: [string, number][] = [

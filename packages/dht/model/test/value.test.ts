@@ -4,7 +4,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encode } from 'cborg'
 import * as fc from 'fast-check'
-import { PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../src/limits.ts'
+import {
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  VALUE_BYTES,
+  VALUE_DEPTH
+} from '../src/settings/limits.ts'
 import { decodeBoxed, decodeValue, encodeValue } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 

@@ -10,9 +10,9 @@
 //
 // Actors are letters from a to f; on the wire each is its letter sixteen times.
 
-import { sha256 } from '../src/key.ts'
 import { fromLegacyCode, toLegacyHandlers } from '../src/old-data/code.ts'
 import type { Code } from '../src/record/code.ts'
+import { sha256 } from '../src/record/key.ts'
 import type { ObjectRecord, Sibling } from '../src/record/record.ts'
 import { type Actor, compareDots, type Dot, type VersionVector } from '../src/record/version.ts'
 import { decodeValue, encodeValue } from '../src/values/value.ts'

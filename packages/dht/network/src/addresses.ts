@@ -1,6 +1,6 @@
 // Validates multiaddrs (libp2p's addresses, such as /ip4/10.0.0.1/tcp/4001) before libp2p uses
 // them: those from operators, so that a mistake gives one clear message, and those from peers.
-import { memoize } from '@halley/model'
+import { memoize } from '@halley/basics'
 import type { PeerId, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import {

@@ -12,6 +12,7 @@
 //     overlay/   finds the nodes nearest to a key
 //     datagrams/ lookups by UDP, which need no connection
 
+import { defined } from '@halley/basics'
 import { every, steadyMs } from '@halley/clock'
 import {
   ALWAYS_HOME,
@@ -20,7 +21,7 @@ import {
   type RoleOptions,
   Roster
 } from '@halley/membership'
-import { defined, type Neighbour } from '@halley/model'
+import type { Neighbour } from '@halley/model'
 import type { Connection, PrivateKey } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import {

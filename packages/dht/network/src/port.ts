@@ -10,8 +10,8 @@
 //     const network = await createLibp2pNetwork({ privateKey, listen, events })
 //     const [nearest] = await network.closest('greeting', 3)
 //     network.send(nearest, frame)    // returns at once; the answer arrives in events.onFrame
-import type { ClosestOptions } from '@halley/membership'
-import type { Neighbour, QuorumSettings } from '@halley/model'
+import type { ClosestOptions, QuorumSettings } from '@halley/membership'
+import type { Neighbour } from '@halley/model'
 import type { MismatchKind, MismatchText } from './cluster/greeting.ts'
 import type { NetworkError } from './errors.ts'
 

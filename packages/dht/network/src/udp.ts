@@ -8,8 +8,8 @@ import { createSocket, type SocketOptions } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { isIP } from 'node:net'
+import { LruMap } from '@halley/basics'
 import { every, guarded } from '@halley/clock'
-import { LruMap } from '@halley/model'
 import { machineAddresses } from './machine.ts'
 
 /**

@@ -16,14 +16,8 @@
 // a write is refused, or the object has expired or was changed elsewhere, the remaining outcomes
 // are discarded, and their turns run again.
 
-import {
-  type Dot,
-  type GetOrCall,
-  isGetOrCall,
-  type Millis,
-  type Sibling,
-  sameDot
-} from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type Dot, type GetOrCall, isGetOrCall, type Sibling, sameDot } from '@halley/model'
 import type { ObjectsCounts } from './counts.ts'
 import { isBehind } from './events/instance.ts'
 import type { Invocation, LaterInvocation, LaterOutcome } from './invocation.ts'

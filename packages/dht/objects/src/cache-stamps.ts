@@ -7,7 +7,9 @@
 // written. A later run gets the stamp only if it runs on the same version, in the same Raft term.
 // So the heap is not reused after a discarded run, after a change by other means, or after another
 // leader has rewritten the log.
-import { type Dot, type EncodedValue, type Key, LruMap, sameDot } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { type Dot, type EncodedValue, type Key, sameDot } from '@halley/model'
 import { hasSideEffects, type Invocation } from './invocation.ts'
 import type { Turn } from './turn.ts'
 

@@ -11,16 +11,13 @@
 // emitted as effects. The budgets count calls in operations (`costOf`). Code is `privileged` if an
 // operator has signed it, and may then address other keys.
 
+import { type Cancel, type Deadline, Deadlines, type Millis } from '@halley/basics'
 import {
   type BudgetUsage,
-  type Cancel,
-  type Deadline,
-  Deadlines,
   type Failure,
   isGetOrCall,
   isOrdered,
   type Key,
-  type Millis,
   type NodeId,
   outrankedIn
 } from '@halley/model'

@@ -2,7 +2,9 @@
 // or a timer is due. It refuses such events, so that another coordinator takes them. Once most
 // nodes confirm that its clock is wrong, it runs no handler at all, because any of them may read
 // the clock.
-import type { Content, Edit, Failure, Millis, ObjectRecord } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Content, Edit, Failure, ObjectRecord } from '@halley/model'
 import type { TurnRequest } from './turn-request.ts'
 
 /**

@@ -1,6 +1,6 @@
 // The counters of the objects core, which runs handlers. Each is reported as a metric, with the
 // help text given here.
-import type { Counts } from '@halley/model'
+import type { Counts } from '@halley/basics'
 
 export const OBJECTS_COUNTS = {
   busyTurns:

@@ -9,10 +9,11 @@
 //
 // An instance has the creator of its class (ordered/classes/src/classes/owners.ts). Its `owner` is
 // only the node of its first call.
+
+import { defined } from '@halley/basics'
 import {
   type Caller,
   claimOf,
-  defined,
   type Failure,
   holderOf,
   latestOwnership,

@@ -6,6 +6,8 @@
 //      version until that upgrade.
 //   3. A request that names an owner does not see the versions of others, if that owner has any.
 //      This holds in a private cluster too.
+
+import type { Millis } from '@halley/basics'
 import {
   claimOf,
   correctForClockRollback,
@@ -14,7 +16,6 @@ import {
   endedSiblings,
   holderOf,
   liveSiblings,
-  type Millis,
   type ObjectRecord,
   outrankedIn,
   type Sibling

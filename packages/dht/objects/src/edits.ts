@@ -7,13 +7,13 @@
 // this replica's private data, and `ticks` the last tick that it has run of each timer with on:
 // 'replica'.
 
+import { defined, type Millis, type Mutable } from '@halley/basics'
 import {
   areSameBytes,
   type Basis,
   type Content,
   covers,
   type Dot,
-  defined,
   dotsOfEquals,
   type Edit,
   type EncodedValue,
@@ -21,8 +21,6 @@ import {
   includesDot,
   isOrdered,
   isStoredAs,
-  type Millis,
-  type Mutable,
   namesOf,
   type ObjectRecord,
   outrankedIn,

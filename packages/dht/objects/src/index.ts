@@ -23,8 +23,21 @@ export { withNewNames } from './events/renames.ts'
 export { checkTimers, firstTimers, timersFull } from './events/timers.ts'
 export * from './events/upgrade-plan.ts'
 export * from './invocation.ts'
+export {
+  HANDLER_NAMES,
+  misspeltCode,
+  misspeltHandler,
+  REPLICATION_OPTIONS
+} from './misspelt-code.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
+export {
+  isRead,
+  type ReadTarget,
+  requestOfRead,
+  seenRead,
+  versionToRetry
+} from './read-requests.ts'
 export {
   EARLY_READ,
   nestedRead,
@@ -37,3 +50,4 @@ export { sendsOf } from './sends.ts'
 export { tooLargeForHandlers } from './size-limits.ts'
 export type { ClassCreator, ClassGuard, ClassTarget } from './step.ts'
 export { stuckLine } from './turns/results.ts'
+export { urlOf } from './webhook-path.ts'

@@ -4,17 +4,16 @@
 // A replica is a "home" if it is among the key's first N nodes, "leased" if the object chose it for
 // an extra copy, and otherwise a "fallback".
 
+import { defined, type Millis } from '@halley/basics'
 import {
   type BudgetUsage,
   bytesByOwner,
   CRDT_MARK,
   claimOf,
   type Dot,
-  defined,
   failedUpgradeOf,
   type InspectResponse,
   isDeletion,
-  type Millis,
   mayExport,
   NO_USAGE,
   type NodeId,

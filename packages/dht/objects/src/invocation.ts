@@ -4,6 +4,8 @@
 //
 // An object has two kinds of data. Its state (`this` in a handler) is replicated. Its `local` is
 // private to one replica, and is never sent.
+
+import type { Millis } from '@halley/basics'
 import {
   type AttachmentChange,
   type Attachments,
@@ -15,7 +17,6 @@ import {
   isOrdered,
   type Key,
   type Mail,
-  type Millis,
   type NodeId,
   type RecordDeclaration,
   type RemovedFields,
@@ -54,7 +55,7 @@ export interface Invocation {
   /** The `get` runs a method for a call. */
   readonly isCall?: true
   /**
-   * The client has a page's token. Only a workflow can rely on this (dht/model/src/instance.ts).
+   * The client has a page's token. Only a workflow can rely on this (dht/model/src/record/instance.ts).
    */
   readonly isVisitor?: true
   readonly caller: Caller

@@ -3,7 +3,9 @@
 //
 // A turn that waits for other instances "steps aside" (reads.ts): it releases the gate, but until
 // it has ended, the gate admits only turns that change nothing.
-import { type Actor, type Key, TransitMap } from '@halley/model'
+
+import { TransitMap } from '@halley/basics'
+import type { Actor, Key } from '@halley/model'
 
 interface Gate {
   /** The turn that holds the gate. */

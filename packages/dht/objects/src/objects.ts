@@ -27,26 +27,21 @@
 // 4. The answer to an effect counts only in the phase that waits for it. It may arrive before
 //    `emit` returns, so the phase is set first.
 
+import { Counts, type Deadline, earliest, type Millis, TransitMap } from '@halley/basics'
 import {
   type Caller,
   type ClassVersion,
   type ClientResponse,
-  Counts,
-  type Deadline,
   type Dot,
-  earliest,
   type Failure,
   isOrdered,
-  isRead,
   type Key,
-  type Millis,
   mayExport,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
-  type ReadObject,
-  TransitMap
+  type ReadObject
 } from '@halley/model'
 import type { Debt } from './budgets/debts.ts'
 import { writes } from './budgets/senders.ts'
@@ -67,6 +62,7 @@ import { Mailboxes } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
 import { type IsSigned, Owners } from './owners.ts'
+import { isRead } from './read-requests.ts'
 import { Seeds } from './seeds.ts'
 import type { ClassGuard, EventFacts } from './step.ts'
 import {
@@ -93,7 +89,7 @@ interface ObjectsInit extends InspectionSources {
   /** Seeds the randomness of handlers. It is new at each start, and never leaves the node. */
   readonly secret: string
   readonly options: ObjectsOptions
-  /** The wall clock (see model/time.ts). */
+  /** The wall clock (see basics/time.ts). */
   readonly wall: () => Millis
   /** By how much the clock that most nodes agree on is ahead of this node's. Default: 0. */
   readonly clockAhead?: () => Millis

@@ -26,7 +26,7 @@ export interface ObjectsOptions {
   readonly isPrivate?: boolean
   /**
    * Strangers can run nodes. Only the nodes in `exporters` are exempt from the rules for strangers
-   * (dht/model/src/peer-rules.ts).
+   * (dht/model/src/peers/peer-rules.ts).
    */
   readonly isOpenNetwork?: boolean
   readonly exporters?: readonly string[]

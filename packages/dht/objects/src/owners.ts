@@ -6,18 +6,18 @@
 //     adopts it. Handing it on only says who may adopt it.
 //   - Values are left to the handlers, and so are deletes if there is an onDelete. But no value may
 //     replace the object, or stand beside it.
+
+import { defined, LruMap } from '@halley/basics'
 import {
   areRelated,
   type Content,
   claimOf,
-  defined,
   demandedOwner,
   type Failure,
   following,
   holderOf,
   isOrdered,
   type Key,
-  LruMap,
   latestOwnership,
   NOBODY,
   OWNED_MARK,

@@ -1,4 +1,4 @@
-// Suspends methods that await reads of other instances (dht/model/src/reads.ts). The reading method
+// Suspends methods that await reads of other instances (dht/objects/src/read-requests.ts). The reading method
 // keeps its place in its instance's mailbox, so its call stays a transaction. While it waits, it
 // releases the instance's lock (the gate, mailbox.ts) to reads by other instances, which see the
 // state before its call. A method that is being read cannot read further, so no cycle of waiting
@@ -13,24 +13,18 @@
 // shows its phases. A chain is its suspended handler in the sandbox. A turn may wait several times:
 // a `Wait` has the unanswered reads (`open`) and the results of one wait, and `turn.reading` adds
 // up the time and the usage of all.
+
+import { type Cancel, type Deadline, Deadlines, LruMap, type Millis } from '@halley/basics'
 import {
   bareKey,
-  type Cancel,
   type ClientResponse,
-  type Deadline,
-  Deadlines,
   encodeValue,
   type Failure,
   isOrdered,
-  isRead,
   type Key,
-  LruMap,
-  type Millis,
   NO_USAGE,
   parseStub,
-  seenRead,
-  type Usage,
-  unreachable
+  type Usage
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import type { CallResult, ReadCall, Waiting } from './calls.ts'
@@ -39,6 +33,7 @@ import type { ObjectsEffect } from './effects.ts'
 import { MIGRATION_TIMER } from './events/migration-progress.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
+import { isRead, seenRead, unreachable } from './read-requests.ts'
 import { addUsage, type Reading, type Turn } from './turn.ts'
 import { isForWatcher } from './turn-request.ts'
 

@@ -1,7 +1,9 @@
 // The failures of timers with on: 'replica' at this node, for inspections. An inspection comes to
 // the object's coordinator, which is one of the replicas. They stay in memory, because a tick at a
 // replica must not make a new version of the object.
-import { type Key, LruMap, type Sibling, TIMERS, type TimerFailure } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { type Key, type Sibling, TIMERS, type TimerFailure } from '@halley/model'
 
 /** How a tick at this replica has ended. */
 export interface ReplicaTick {

@@ -1,6 +1,7 @@
 // Checks and encodes what handlers give to comet.send and comet.webhook, and the requests of
 // workflows.
 
+import { nearestName } from '@halley/basics/spelling'
 import {
   EXCHANGE_BYTES,
   encodeValue,
@@ -10,7 +11,6 @@ import {
   METHOD_CHARACTERS,
   ModelError,
   parseKey,
-  pathFault,
   REQUEST_METHODS,
   RESERVED_PREFIX,
   requestContentOf,
@@ -21,7 +21,7 @@ import {
   WEBHOOK_ATTEMPTS,
   type WebhookContent
 } from '@halley/model'
-import { nearestName } from '@halley/model/spelling'
+import { pathFault } from './webhook-path.ts'
 
 /** The actions `send`, `webhook`, `request` and `abort` of the sandbox's contract. */
 interface SendAction {

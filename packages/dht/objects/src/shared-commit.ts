@@ -11,6 +11,8 @@
 // reach a disk. A shared dot would let a client that saw an intermediate state supersede the later
 // ones unseen. The dots are predicted from the object's previous write, and the replica refuses the
 // commit if they would be different.
+
+import type { Millis } from '@halley/basics'
 import {
   type Actor,
   applyEdits,
@@ -19,7 +21,6 @@ import {
   type Dot,
   isGetOrCall,
   isOrdered,
-  type Millis,
   mergeToFit,
   nextDot,
   type ObjectRecord,

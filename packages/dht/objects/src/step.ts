@@ -3,6 +3,7 @@
 // Each kind of event has its file in events/. This file has the types that they share, and builds
 // their steps; edits.ts builds what they write.
 
+import type { Millis, Mutable } from '@halley/basics'
 import {
   type Attachments,
   BOOKKEEPING_FIELD,
@@ -22,8 +23,6 @@ import {
   isOrdered,
   isPlainObject,
   type Key,
-  type Millis,
-  type Mutable,
   NOT_THE_HANDLERS_FAULT,
   type NodeId,
   type ObjectRecord,

@@ -3,6 +3,7 @@
 // handlers, and commits their changes. This file has the state of a turn, and what is derived from
 // it; objects.ts advances it. A turn's phase says what it is waiting for.
 
+import type { Millis } from '@halley/basics'
 import {
   activeSiblings,
   type Caller,
@@ -14,7 +15,6 @@ import {
   holderOf,
   isBucket,
   isGetOrCall,
-  type Millis,
   NO_USAGE,
   type NodeId,
   type ObjectRecord,

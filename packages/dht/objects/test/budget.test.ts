@@ -2,7 +2,7 @@
 // that the test holds.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { Budget, MAX_PENALTY, PENALTY_DECAY_MS } from '../src/budgets/budget.ts'
 import { Ledger, SlidingSum } from '../src/budgets/ledger.ts'
 

@@ -23,15 +23,13 @@
 //   failureDetector       on an open network: pings the neighbours that may leave, so that their
 //                         copies are restored within seconds
 //   recordCheck           reads each stored copy periodically, to find disk corruption
+
+import { createPrng, type Deadline, earliestOf, type Millis } from '@halley/basics'
 import {
   clientTimeOf,
-  createPrng,
-  type Deadline,
-  earliestOf,
   type IndexEntry,
   type Key,
   type Message,
-  type Millis,
   type Neighbour,
   type NodeId,
   type ObjectRecord,

@@ -1,6 +1,6 @@
 // The counters that replication reports as metrics. Each has a help text that says what it counts,
 // and what to do if it grows.
-import { type Counts, NO_ROOM_COUNTS } from '@halley/model'
+import { type Counts, NO_ROOM_COUNTS } from '@halley/basics'
 
 export const REPLICATION_COUNTS = {
   // The way of a request to its coordinator (packages/dht/request-path/src/request/origin.ts).

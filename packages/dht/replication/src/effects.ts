@@ -2,14 +2,15 @@
 // Those with a dot in their names are for the outside world. The others are for another core. Most
 // are answered by an input of Replication, which the comment names. A key's homes are its N
 // replicas.
+
+import type { Millis } from '@halley/basics'
+import type { Arrivals } from '@halley/membership'
 import type {
-  Arrivals,
   Bits64,
   Dot,
   Failure,
   Key,
   Message,
-  Millis,
   NodeId,
   ObjectRecord,
   ReadObject,

@@ -1,6 +1,9 @@
 // What the parts of the replication core share. replication.ts builds `Parts`, and background.ts
 // extends them to `BackgroundParts`.
-import type { Message, Millis, NodeId, ObjectRecord, Prng, Tenures } from '@halley/model'
+
+import type { Millis, Prng } from '@halley/basics'
+import type { Tenures } from '@halley/membership'
+import type { Message, NodeId, ObjectRecord } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 import type { ReplicationEffect } from './effects.ts'
 import type { Leases } from './leases/leases.ts'

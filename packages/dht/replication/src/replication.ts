@@ -20,21 +20,19 @@
 // Terms. A key's homes are the N nodes that should hold it (preference-lists.ts). A copy is one
 // node's record of a key. A turn is the execution of one event in the objects core; its number
 // matches a read or write to the effect that answers it.
+
+import { Counts, type Deadline, earliestOf, type Millis } from '@halley/basics'
+import { Tenures } from '@halley/membership'
 import {
   type Actor,
   type Commit,
-  Counts,
-  type Deadline,
-  earliestOf,
   type Failure,
   isEmptyRecord,
   type Key,
   type Message,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   type ReadScope,
-  Tenures,
   withVotes
 } from '@halley/model'
 import { Background } from './background.ts'
@@ -81,7 +79,7 @@ export interface ReplicationInit {
   /** The first message id: an integer below 2^52, chosen at random at each start (see rpc.ts). */
   readonly boot: number
   readonly options: ReplicationOptions
-  /** The wall clock (see model/time.ts). */
+  /** The wall clock (see basics/time.ts). */
   readonly wall: () => Millis
   /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis

@@ -3,15 +3,12 @@
 // that this node starts. `BackgroundQueue` limits the background RPCs of other nodes: a node that
 // runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is
 // busy.
+import { type Deadline, earliest, type Millis, type Prng } from '@halley/basics'
 import {
-  type Deadline,
-  earliest,
   type Failure,
   type Message,
   type MessageId,
-  type Millis,
   type NodeId,
-  type Prng,
   siblingBytes
 } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'

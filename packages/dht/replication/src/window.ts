@@ -10,7 +10,8 @@
 //             closes.
 //
 // It also closes after a pause, because the links and the peers may have changed.
-import { LruMap, type Millis, type NodeId } from '@halley/model'
+import { LruMap, type Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 
 /** How one background RPC has ended. */
 export interface RpcOutcome {

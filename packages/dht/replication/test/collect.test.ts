@@ -1,13 +1,13 @@
 // Exports: one node collects the objects of all.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { OLDEST_PEER } from '@halley/membership'
 import {
   compareBits64,
   EMPTY_RECORD,
   encodeValue,
   type IndexEntry,
   isOwned,
-  OLDEST_PEER,
   ownedKey,
   PLAIN_VALUE_BYTES,
   positionOf

@@ -9,6 +9,7 @@
 //   homes.pass(60_000)
 //   homes.held('B', 'k')                            → the same record
 
+import { OWN_LEVEL } from '@halley/membership'
 import {
   type Actor,
   bytesByOwner,
@@ -22,7 +23,6 @@ import {
   type NodeId,
   needsMerge,
   type ObjectRecord,
-  OWN_LEVEL,
   ownQuorum,
   type Range,
   type Ranges

@@ -1,13 +1,13 @@
 // When a node doubts that a key is free, and when it ceases to.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Tenures } from '@halley/membership'
 import {
   DEFAULT_QUORUM,
   MEETING_MS,
   type Message,
   positionOf,
   REGION_BITS,
-  Tenures,
   TRANSITION_MS
 } from '@halley/model'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'

@@ -2,8 +2,8 @@
 // state alone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createPrng } from '@halley/basics'
 import {
-  createPrng,
   EMPTY_RECORD,
   encodeValue,
   latestEntries,

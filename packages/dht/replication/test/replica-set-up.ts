@@ -1,6 +1,7 @@
 // What the tests of replica.ts begin with.
 import assert from 'node:assert/strict'
-import { Counts, EMPTY_RECORD, type ObjectRecord } from '@halley/model'
+import { Counts } from '@halley/basics'
+import { EMPTY_RECORD, type ObjectRecord } from '@halley/model'
 import { actor } from '../../model/test/words.ts'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'

@@ -2,7 +2,8 @@
 // so that it can hold any number of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Counts, compareTimerEntries, type Key, type NodeId, type TimerEntry } from '@halley/model'
+import { Counts } from '@halley/basics'
+import { compareTimerEntries, type Key, type NodeId, type TimerEntry } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import { Timers, type TimersEffect } from '../src/duties/timers.ts'

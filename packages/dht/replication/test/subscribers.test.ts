@@ -1,7 +1,8 @@
 // The room for the subscriptions of other nodes is shared fairly.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { Counts, EMPTY_RECORD } from '@halley/model'
+import { Counts } from '@halley/basics'
+import { EMPTY_RECORD } from '@halley/model'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import type { Replica } from '../src/replica/replica.ts'
 import { Subscribers } from '../src/watch/subscribers.ts'

@@ -2,7 +2,8 @@
 // and the queue of other nodes' questions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { Counts, type Message, type NodeId } from '@halley/model'
+import { Counts } from '@halley/basics'
+import type { Message, NodeId } from '@halley/model'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import { BackgroundQueue, Throttle } from '../src/throttle.ts'
 

@@ -2,8 +2,8 @@
 // The copies, the lists of homes and the disk are a few lines here.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Counts } from '@halley/basics'
 import {
-  Counts,
   compareTimerEntries,
   type Key,
   type NodeId,

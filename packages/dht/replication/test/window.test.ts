@@ -1,7 +1,7 @@
 // The congestion window of background work, and how the throttles use it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { Counts } from '@halley/model'
+import { Counts } from '@halley/basics'
 import { record } from '../../model/test/words.ts'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
 import { BackgroundQueue, Throttle } from '../src/throttle.ts'

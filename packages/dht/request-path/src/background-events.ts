@@ -1,7 +1,9 @@
 // Runs the events of objects that no request causes: merging concurrent versions, a timer that is
 // due, or choosing nodes for extra copies. Like a request, each gets a turn (one execution of an
 // event) in the objects core, the state machine that runs handlers.
-import { type Failure, type Key, type Millis, REPLICAS } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Failure, type Key, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Parts } from './parts.ts'
 

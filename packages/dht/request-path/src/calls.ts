@@ -9,17 +9,17 @@
 //
 // dht/objects/src/calls.ts has already decided that the handler may make the call. The objects core
 // ignores an answer that arrives after the call has timed out.
+
+import { defined, type Millis } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  defined,
   encodeContext,
   encodeValue,
   type Failure,
   isConflict,
   type Key,
-  type Millis,
   type NodeId,
   REPLICAS,
   VALUE_BYTES

@@ -1,6 +1,8 @@
-// What the parts of the request path share. interfaces/cores/src/node.ts builds it, and each part's
+// What the parts of the request path share. node/node/src/cores/node.ts builds it, and each part's
 // `…Init` type picks what it uses.
-import type { Coordinate, Failure, Message, Millis, NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Coordinate, Failure, Message, NodeId } from '@halley/model'
 import type { Objects } from '@halley/objects'
 import type { Replication, Standings } from '@halley/replication'
 import type { KeyTraits } from './request/key-traits.ts'

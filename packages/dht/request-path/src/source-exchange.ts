@@ -9,12 +9,12 @@
 //
 // A source that is not stored here yet is sent whole, since the receiver is unlikely to have it. So
 // new code costs no extra round trip.
+
+import type { Deadline, Millis } from '@halley/basics'
 import {
   type Code,
-  type Deadline,
   type Failure,
   type Message,
-  type Millis,
   type NodeId,
   omittedSources,
   SourceCache,

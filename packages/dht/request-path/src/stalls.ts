@@ -7,14 +7,9 @@
 //
 // A stalled node sends a notice to each peer that it hears from, and another when the stall ends. A
 // notice is a `failed` message with the id 0, which no RPC has.
-import {
-  type Failure,
-  LruMap,
-  type Message,
-  type Millis,
-  type NodeId,
-  type StalledPart
-} from '@halley/model'
+
+import { LruMap, type Millis } from '@halley/basics'
+import type { Failure, Message, NodeId, StalledPart } from '@halley/model'
 
 /**
  * Worst first: without its disk a node cannot even vote. A slow disk is no stall, and is reported

@@ -16,20 +16,16 @@
 //   buffered for it here.
 // - Network failures are retried. A client is notified of a lasting failure, and gets the state
 //   when it is available again.
+
+import { type Cancel, Counts, type Deadline, Deadlines, type Millis } from '@halley/basics'
 import {
   type Caller,
-  type Cancel,
   type ClientResponse,
-  Counts,
-  type Deadline,
-  Deadlines,
   type Failure,
   type GetRequest,
   isConflict,
-  isRead,
   isTemporary,
   type Key,
-  type Millis,
   Quota,
   readsOf,
   type Source,
@@ -38,6 +34,7 @@ import {
   UNSTORED
 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
+import { isRead } from '@halley/objects'
 import type { Replication, SeenVersions } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
 import type { Parts } from './parts.ts'

@@ -1,9 +1,9 @@
 // Clients that wait for a later reply: which reply is accepted, and when.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Counts } from '@halley/basics'
 import {
   type ClientResponse,
-  Counts,
   capabilityOf,
   encodeValue,
   issuerOf,

@@ -2,7 +2,7 @@
 // atomic and durable, one at a time. There are three engines: LMDB, LMDB behind a write-ahead log,
 // and one in memory. Limits, checksums, group commit and scans are in storage.ts, so that all
 // engines share them.
-import type { TextSpan } from '@halley/model'
+import type { TextSpan } from '@halley/basics'
 import { toText } from './keys.ts'
 import type { Change, Entry, Room, Space } from './port.ts'
 

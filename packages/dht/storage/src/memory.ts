@@ -7,7 +7,8 @@
 //   storage.faults.holdSyncs()                   // commits wait, neither durable nor acknowledged
 //   storage.crash()                              // a power cut: what was not acknowledged is lost
 //   const again = createMemoryStorage({ disk })  // the same node after a restart
-import { SortedMap, sha256 } from '@halley/model'
+import { SortedMap } from '@halley/basics'
+import { sha256 } from '@halley/model'
 import { type Engine, type Span, spanAsText } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { toText } from './keys.ts'

@@ -8,7 +8,7 @@
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import type { RoomHandle, RoomOptions } from '@halley/aso/room'
 import { type AnyWorkflow, type Run, type RunMethods, runOf, type Workflow } from '@halley/aso/run'
-import type { OptionNames } from '@halley/model/spelling'
+import type { OptionNames } from '@halley/basics/spelling'
 import { Caller, type CallerInit } from './caller.ts'
 import { Connection, type Transport } from './connection.ts'
 import { checked, HalleyError } from './errors.ts'

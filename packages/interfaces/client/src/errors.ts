@@ -1,6 +1,6 @@
 // The client's error class. It has the same codes and details as the library's HalleyError, which
 // it cannot import because that needs Node.js.
-import type { Failed } from '@halley/model/recovery'
+import type { Failed } from '@halley/aso/recovery'
 
 /**
  * Codes that the client adds to those of nodes. docs/reference/errors.md is generated from this

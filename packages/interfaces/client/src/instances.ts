@@ -2,7 +2,7 @@
 // call is a get of the key `CLASS/ID` with the payload `[method, ...arguments]`, and that is what a
 // user signs. `client.queries(…)` does the same for query functions, with the key `CLASS/`.
 import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
-import { markUndefined } from '@halley/model/arguments'
+import { markUndefined } from '@halley/class-model/arguments'
 import { Numbering } from '@halley/model/sessions'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH, QUERIES_PATH, type Reply, withQuery } from './connection.ts'

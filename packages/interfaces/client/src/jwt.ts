@@ -1,6 +1,6 @@
 // Gets the JWTs of a client from the application, and tells its watches when the user changes. Each
 // request carries its own JWT, so a connection belongs to no user.
-import { VOLATILE_CLAIMS } from '@halley/model/recovery'
+import { VOLATILE_CLAIMS } from '@halley/aso/recovery'
 import { HalleyError } from './errors.ts'
 import { fromBase64Url } from './values.ts'
 

@@ -1,7 +1,7 @@
 // Refuses keys and values that no node accepts, before they are sent. A message that is far too
 // large would end the connection, and with it all other requests. Nodes check the exact limits
-// (packages/dht/model/src/limits.ts).
-import { warnOnce } from '@halley/model/spelling'
+// (packages/dht/model/src/settings/limits.ts).
+import { warnOnce } from '@halley/basics/spelling'
 import { HalleyError } from './errors.ts'
 
 const warn = warnOnce((line) => console.warn(line))

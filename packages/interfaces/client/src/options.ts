@@ -2,7 +2,7 @@
 // as `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run
 // unrestricted.
 import type { RoomOptions } from '@halley/aso/room'
-import { type OptionNames, unknownOption } from '@halley/model/spelling'
+import { type OptionNames, unknownOption } from '@halley/basics/spelling'
 import { HalleyError } from './errors.ts'
 import type * as Types from './types.ts'
 

@@ -1,6 +1,6 @@
 // The pause after a node has refused a room, a watch or a React hook, before the next attempt. A
 // sign-in or a renewed JWT cuts it short.
-import { type Failed, recoveryPauseMs } from '@halley/model/recovery'
+import { type Failed, recoveryPauseMs } from '@halley/aso/recovery'
 import { sleep } from './connection.ts'
 import { retryAfterMs } from './errors.ts'
 import type { Jwts, Login } from './jwt.ts'

@@ -4,8 +4,9 @@
 // Each round of the loop is one request, for one user. The round ends when the node fails or sends
 // nonsense, when the signature or the JWT is too old, or when the user changes. The next round
 // resumes from the last state, unless that was another user's.
+
+import { recoveryOf } from '@halley/aso/recovery'
 import { extended } from '@halley/model/conflict'
-import { recoveryOf } from '@halley/model/recovery'
 import { causeOf } from '@halley/model/retries'
 import { type HttpRequest, pause, type Reply, type RequestOptions } from './connection.ts'
 import { decoded, errorOf, HalleyError, invalidAnswer } from './errors.ts'

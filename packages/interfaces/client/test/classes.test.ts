@@ -6,10 +6,10 @@ import { writeFile } from 'node:fs/promises'
 import { type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'
 import { classCode, MERGING } from '../../../../test/support/class-code.ts'
+import { IdentityProvider, ISSUER } from '../../../../test/support/identity-provider.ts'
+import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import { ask, bearer, fileOf, JSON_BODY } from '../../gateway/test/served.ts'
-import { IdentityProvider, ISSUER } from '../../library/test/identity-provider.ts'
-import { Nodes } from '../../library/test/ordered-nodes.ts'
 import {
   type ClientOptions,
   createClient,

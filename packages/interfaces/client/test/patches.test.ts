@@ -1,8 +1,8 @@
 // The patches that a gateway computes, as the client applies them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createPrng, type Prng } from '@halley/basics'
 import { differences } from '@halley/gateway'
-import { createPrng, type Prng } from '@halley/model'
 import { applyPatch } from '../src/patch.ts'
 
 const NAMES = [

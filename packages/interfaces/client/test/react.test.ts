@@ -8,8 +8,8 @@ import { startGateway } from '@halley/gateway'
 import { build } from 'esbuild'
 import { createNode } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
+import { IdentityProvider, ISSUER } from '../../../../test/support/identity-provider.ts'
 import { until } from '../../../../test/support/wait.ts'
-import { IdentityProvider, ISSUER } from '../../library/test/identity-provider.ts'
 import { NO_BROWSER, servePage, startBrowser } from './browser.ts'
 
 const CLASSES = {

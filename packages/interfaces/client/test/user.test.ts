@@ -14,7 +14,7 @@ import {
   encodeValue
 } from '@halley/model'
 import { createNode, type HalleyNode } from 'halley'
-import { clusters } from '../../library/test/memory-cluster.ts'
+import { clusters } from '../../../../test/support/memory-cluster.ts'
 import { type ClientOptions, createClient, createUser, type User } from '../src/index.ts'
 import { prove } from '../src/user.ts'
 

@@ -7,8 +7,13 @@ import { isDeepStrictEqual } from 'node:util'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
+import {
+  IdentityProvider,
+  ISSUER,
+  inSeconds,
+  WHO
+} from '../../../../test/support/identity-provider.ts'
 import { LIMIT_MS, until } from '../../../../test/support/wait.ts'
-import { IdentityProvider, ISSUER, inSeconds, WHO } from '../../library/test/identity-provider.ts'
 import { createClient, type JwtSource } from '../src/index.ts'
 
 const [ANN, BO] = [`${ISSUER}#ann`, `${ISSUER}#bo`]

@@ -1,13 +1,13 @@
-// Real nodes that are short of CPU. dht/model/test/request-queue.test.ts has the rules of the
+// Real nodes that are short of CPU. interfaces/gateway/test/request-queue.test.ts has the rules of the
 // queue.
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
 import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { RequestQueue } from '@halley/model'
 import { Processes, type Started } from '../../../../test/force/processes.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { Overload } from '../src/access/overload.ts'
+import { RequestQueue } from '../src/access/request-queue.ts'
 import { ask, connected, JSON_BODY } from './served.ts'
 
 let processes: Processes

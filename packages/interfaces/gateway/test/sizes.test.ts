@@ -1,7 +1,8 @@
 // Requests are refused by their size before they are parsed, on every route and in every adapter.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { createPrng, outlineOf, PAYLOAD_BYTES } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { outlineOf, PAYLOAD_BYTES } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { limited } from '../src/access/limited.ts'
 import { bodyLimitOf, largestBodyOf, ParsedValues } from '../src/access/sizes.ts'

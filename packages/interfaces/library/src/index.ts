@@ -1,5 +1,4 @@
-// halley: the library. It assembles a node from the cores, and connects them to disk, network and
-// sandbox. Start reading at api/api.ts.
+// halley: the library, which is the public API of a node. Start reading at api/api.ts.
 export type { Storable } from '@halley/aso'
 export type { Remote, RemoteQueries, Watched } from '@halley/aso/remote'
 export type {
@@ -19,6 +18,7 @@ export type {
   RunState,
   RunStatus
 } from '@halley/aso/run'
+export type { Cut, CutOptions, SetAside } from '@halley/backups'
 export type {
   Activity,
   CallOptions,
@@ -64,7 +64,6 @@ export type {
   UpgradeFailure,
   VersionView
 } from '@halley/classes'
-export type { GroupMember, GroupView } from '@halley/cores'
 export type {
   Change,
   DeleteOptions,
@@ -102,27 +101,46 @@ export {
 } from '@halley/local-client'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, parseDuration } from '@halley/model'
-export type { HealthNotice, HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
+export type { CreateNodeOptions, Credential, DestinationOptions } from '@halley/node'
+export type { GroupMember, GroupView } from '@halley/node/cores'
 export type {
   BudgetsView,
+  CopiesView,
+  CounterName,
+  DiskView,
+  HealthView,
+  LogEvent,
+  ProgramsView,
+  Readiness,
+  RefusingNode,
+  RepairReport,
+  Status
+} from '@halley/node/health'
+export type { HealthNotice, HealthProblem } from '@halley/node/problems'
+export type {
+  FindOptions,
+  JoinableTopics,
+  Swarm,
+  SwarmChunk,
+  SwarmEvents,
+  SwarmOptions,
+  SwarmPeer,
+  SwarmSocket,
+  TopicPeer,
+  Topics
+} from '@halley/topics'
+export type {
   CancelOptions,
   Compacted,
-  CopiesView,
-  DiskView,
   HalleyNode,
-  HealthView,
   HintsView,
   MemberView,
   ObjectStore,
   OrderedObjects,
   PeerView,
-  ProgramsView,
-  Readiness,
   Recovery,
-  RefusingNode,
   RingView,
-  Status,
   StopOptions
 } from './api/api.ts'
 export type {
@@ -136,20 +154,4 @@ export type {
 } from './api/failed-sends.ts'
 export type { KeysPage, ListedKey } from './api/keys.ts'
 export type { KeysOptions } from './api/keys-options.ts'
-export type { SetAside } from './backup/set-aside.ts'
-export type { Cut, CutOptions } from './backup/snapshot.ts'
-export type { RepairReport } from './driver/operator-requests.ts'
-export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
-export type { CounterName } from './health/counters.ts'
-export type { LogEvent } from './health/event-monitor.ts'
 export { createNode } from './start/create-node.ts'
-export type { CreateNodeOptions } from './start/options.ts'
-export type {
-  Swarm,
-  SwarmChunk,
-  SwarmEvents,
-  SwarmOptions,
-  SwarmPeer,
-  SwarmSocket
-} from './topics/swarm/api.ts'
-export type { FindOptions, JoinableTopics, TopicPeer, Topics } from './topics/topics.ts'

@@ -1,5 +1,6 @@
 // halley/internal: what only Halley's own packages need. Programs cannot import this entry.
 
+export { readCopies, readSends, saveCopy, surveyCopies } from '@halley/backups/folder'
 export type { ClassParts } from '@halley/classes'
 export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
 export {
@@ -17,7 +18,6 @@ export {
 } from '@halley/local-client'
 export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
-export { readCopies, readSends, saveCopy, surveyCopies } from './backup/folder.ts'
-export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'
-export { COUNTERS } from './health/counters.ts'
-export { type HostedServer, isLoopbackHost, refuseExposure, SERVERS } from './start/exposure.ts'
+export { type HostedServer, isLoopbackHost, refuseExposure, SERVERS } from '@halley/node/exposure'
+export { evaluate, evaluateJob } from '@halley/node/handlers'
+export { COUNTERS } from '@halley/node/health'

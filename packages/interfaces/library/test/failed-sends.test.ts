@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MAX_GROUPS } from '@halley/cores'
+import type { Ask } from '@halley/backups'
+import { MAX_GROUPS } from '@halley/node/cores'
 import { failedSends } from '../src/api/failed-sends.ts'
-import type { Ask } from '../src/backup/ask.ts'
 
 test('the pages of failed sends reach the last of the most groups that a cluster can have', async () => {
   const ask = async ({ group }: { group: number }) => ({

@@ -1,6 +1,6 @@
 // When the requests of an experiment's workload arrive, and which objects they ask for. The overlay
 // simulation (overlay/workload.ts) and the other runners (script.ts) both use this.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import type { Phase } from './experiment/settings.ts'
 
 /** The requests of one phase. */

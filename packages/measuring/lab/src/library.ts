@@ -3,9 +3,9 @@
 
 import { existsSync } from 'node:fs'
 import { basename, extname, resolve } from 'node:path'
+import { unknownName } from '@halley/basics/spelling'
 import { FileTooLarge, readWhole } from '@halley/clock/files'
 import { decodeText, NOT_UTF8 } from '@halley/model'
-import { unknownName } from '@halley/model/spelling'
 import { stringify } from 'yaml'
 import { LabError } from './errors.ts'
 import { MAX_CHARACTERS, TOO_LONG } from './experiment/document.ts'

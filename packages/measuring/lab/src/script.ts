@@ -2,7 +2,7 @@
 // send. Whole simulated nodes (nodes/) and real nodes (local/) follow the same script, so a file
 // and a seed mean the same for both. The overlay model generates its own events, because it has
 // millions.
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { Queue } from '@halley/simulator/queue'
 import { createDemand, type Demand } from './demand.ts'
 import { MAX_NODES } from './experiment/limits.ts'

@@ -1,7 +1,7 @@
 // A steady start: nodes leave at the rate that the mean implies, from the first moment on.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { runExperiment } from '../src/library.ts'

@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } fro
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { Journal } from '../src/crawl/journal.ts'
 import { Overview } from '../src/crawl/series/overview.ts'

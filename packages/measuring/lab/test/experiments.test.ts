@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { nonEmpty } from '../../../../test/support/non-empty.ts'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { originOf } from '../src/experiment/expectations.ts'

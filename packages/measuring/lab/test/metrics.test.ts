@@ -2,7 +2,7 @@
 // are from tables and from numpy.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { busyWarning } from '../src/local/delays.ts'
 import { fieldLabel, metricLabel } from '../src/results/labels.ts'
 import {

@@ -9,15 +9,7 @@
 //   simulation.answer(simulation.get('n2', { key: 'greeting' }))
 //   simulation.lines()                            // the trace as text
 
-import {
-  NODE_DEFAULTS,
-  Node,
-  type NodeInit,
-  type NodeOptions,
-  type Verifier,
-  type WatchCursor
-} from '@halley/cores'
-import { nextWorkOnDisk, recordOnDisk } from '@halley/cores/raft'
+import type { Millis, Mutable } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
@@ -28,13 +20,20 @@ import {
   type GetRequest,
   isOrdered,
   type Key,
-  type Millis,
-  type Mutable,
   type NodeId,
   type PutRequest,
   REPLICAS,
   SHARED_CODE_CHARACTERS
 } from '@halley/model'
+import {
+  NODE_DEFAULTS,
+  Node,
+  type NodeInit,
+  type NodeOptions,
+  type Verifier,
+  type WatchCursor
+} from '@halley/node/cores'
+import { nextWorkOnDisk, recordOnDisk } from '@halley/order/core'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import type { Build, Host } from './world/host.ts'

@@ -1,7 +1,7 @@
 // The queue of virtual time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { Agenda } from '../src/world/agenda.ts'
 
 test('actions run in order of time, and those of one moment in the order in which they were added', () => {

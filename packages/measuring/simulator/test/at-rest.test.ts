@@ -2,7 +2,7 @@
 // network's size.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NODE_DEFAULTS } from '@halley/cores'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { largeWorld } from '../src/measure/large-world.ts'
 

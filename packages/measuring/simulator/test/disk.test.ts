@@ -2,7 +2,8 @@
 // may leave.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, type ObjectRecord } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import type { ObjectRecord } from '@halley/model'
 import { Agenda } from '../src/world/agenda.ts'
 import { Disk, type DiskOptions, type Store } from '../src/world/disk.ts'
 import { exactly } from '../src/world/latency.ts'

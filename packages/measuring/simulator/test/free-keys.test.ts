@@ -2,8 +2,8 @@
 // taken key look free.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NODE_DEFAULTS } from '@halley/cores'
 import { type ClientRequest, encodeValue } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 
 const { probationMs } = NODE_DEFAULTS

@@ -3,8 +3,8 @@
 // crashes and pauses strike in the middle of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Node } from '@halley/cores'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { Node } from '@halley/node/cores'
 import { failure, report } from '../src/cli/report.ts'
 import { runSeed } from '../src/run/run.ts'
 import type { Build } from '../src/world/host.ts'

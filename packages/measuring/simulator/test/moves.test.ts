@@ -3,8 +3,9 @@
 // the protocol allows. `npm run bench -- moves` measures real nodes.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
-import type { NodeOptions } from '@halley/cores'
-import { encodeValue, isEmptyRecord, type Key, type Millis, type NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { encodeValue, isEmptyRecord, type Key, type NodeId } from '@halley/model'
+import type { NodeOptions } from '@halley/node/cores'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 import type { Build } from '../src/world/host.ts'
 

@@ -1,7 +1,8 @@
 // Nodes behind NAT, and worlds in which the latency depends on the two nodes.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createPrng, encodeValue } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { encodeValue } from '@halley/model'
 import { drawPlan } from '../src/plan/draw/plan.ts'
 import { createSimulation } from '../src/scenario.ts'
 import { Nat } from '../src/world/network/nat.ts'

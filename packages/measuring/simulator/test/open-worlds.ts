@@ -3,7 +3,6 @@
 // groups. Each world throws if its promise is broken, and catches planted faults
 // (mutations/table.ts).
 import assert from 'node:assert/strict'
-import { decodePacket, type Effect, encodePackets, type Input, Node } from '@halley/cores'
 import {
   decodeValue,
   encodeValue,
@@ -15,6 +14,7 @@ import {
   orderedKey,
   TRANSITION_MS
 } from '@halley/model'
+import { decodePacket, type Effect, encodePackets, type Input, Node } from '@halley/node/cores'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 
 const KEY = 'key'

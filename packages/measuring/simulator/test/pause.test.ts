@@ -1,5 +1,5 @@
 // A node that was paused writes nothing for a client that has given up meanwhile
-// (interfaces/cores/src/input-queue.ts).
+// (node/node/src/cores/input-queue.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -1,14 +1,9 @@
 // Faulty nodes. Each wraps a good node, and changes its inputs or outputs in one way.
 // checkers.test.ts makes sure that a checker notices.
 
-import { type Effect, type Input, Node } from '@halley/cores'
-import {
-  type Deadline,
-  EMPTY_RECORD,
-  encodeValue,
-  type Message,
-  type ObjectRecord
-} from '@halley/model'
+import type { Deadline } from '@halley/basics'
+import { EMPTY_RECORD, encodeValue, type Message, type ObjectRecord } from '@halley/model'
+import { type Effect, type Input, Node } from '@halley/node/cores'
 import type { Build } from '../src/world/host.ts'
 
 type Bend = (inner: Node, input: Input, now: number) => Effect[]

@@ -2,8 +2,8 @@
 // others.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { NodeOptions } from '@halley/cores'
 import { encodeValue } from '@halley/model'
+import type { NodeOptions } from '@halley/node/cores'
 import { createSimulation, type Simulation } from '../src/index.ts'
 
 const GRACE_MS = 5 * 60_000

@@ -2,7 +2,6 @@
 // once, to show that these runs need it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { membersOn, NODE_DEFAULTS, Node } from '@halley/cores'
 import {
   type ClientRequest,
   type ClientResponse,
@@ -10,6 +9,7 @@ import {
   encodeValue,
   orderedKey
 } from '@halley/model'
+import { membersOn, NODE_DEFAULTS, Node } from '@halley/node/cores'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { largeWorld } from '../src/measure/large-world.ts'
 import type { Build } from '../src/world/host.ts'

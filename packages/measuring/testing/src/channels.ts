@@ -1,7 +1,8 @@
 // The streams between the swarms of a test network. They behave like those of real nodes: bytes
 // wait while a link is cut or a node is paused, and a long silence ends the stream.
+
+import type { Channel, ChannelListener, Channels } from '@halley/network'
 import type { Simulation } from '@halley/simulator'
-import type { Channel, ChannelListener, Channels } from 'halley/topics'
 import type { Time } from './time.ts'
 
 /** How long a real stream outlasts a silence, and how long a real dial waits for a silent peer. */

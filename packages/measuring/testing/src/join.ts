@@ -1,7 +1,9 @@
 // The options of a node that joins a test network later. It may have its own quorum, limits, clock
 // and link, as a stranger's node on an open network does.
-import { checkDuration, defined, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
-import { type OptionNames, unknownOption } from '@halley/model/spelling'
+
+import { defined } from '@halley/basics'
+import { type OptionNames, unknownOption } from '@halley/basics/spelling'
+import { checkDuration, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
 import type { Limits } from '@halley/sandbox'
 import type { TestNode } from './node.ts'
 

@@ -1,7 +1,8 @@
 // Lints the code that a test stores, as a real node does. It uses no queue and no thread, because
 // simulated time would pass while a put waits for them.
 import { inOwnFiles, warningsOf } from '@halley/aso/lint'
-import { isBundle, LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
+import { isBundle } from '@halley/model'
 import { originOf } from '@halley/sandbox/source-map'
 import type { HalleyNode } from 'halley'
 import { type Findings, findingsOf, programIn, withWarnings } from 'halley/simulated'

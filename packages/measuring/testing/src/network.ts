@@ -12,12 +12,12 @@
 // All randomness comes from one seed, also that of handlers. So a test gives the same result each
 // time.
 
+import { createPrng } from '@halley/basics'
+import { isNearMiss, type OptionNames, unknownOption } from '@halley/basics/spelling'
 import {
   bareKey,
-  baseOf,
   type ClassVersion,
   checkDuration,
-  createPrng,
   DEFAULT_QUORUM,
   deployedSandboxLimits,
   durationMs,
@@ -33,7 +33,7 @@ import {
   sandboxLimits,
   type Value
 } from '@halley/model'
-import { isNearMiss, type OptionNames, unknownOption } from '@halley/model/spelling'
+import { baseOf } from '@halley/order'
 import { createSandbox, type Limits, type Sandbox } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import type { LogLine, RoomHandle } from 'halley'

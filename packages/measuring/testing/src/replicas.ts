@@ -1,8 +1,9 @@
 // Lets a test inspect the replicas of an object on the simulated disks. Real applications have no
 // such view.
+
+import { defined } from '@halley/basics'
 import {
   decodeValue,
-  defined,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
   plainStateOf,

@@ -1,6 +1,8 @@
 // The methods with which a node of the test network lists, exports, imports and repairs
 // always-writable objects, as a real one does.
-import { compareKeys, defined, parseKey } from '@halley/model'
+
+import { defined } from '@halley/basics'
+import { compareKeys, parseKey } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import type { HalleyNode, KeysOptions, KeysPage } from 'halley'
 import type { Client, Logs, NodeClasses } from 'halley/internal'

@@ -1,10 +1,12 @@
 // `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key
 // is derived from that name.
 import { sha256 } from '@halley/model'
+import type { Channels } from '@halley/network'
+import { JoiningTopics } from '@halley/topics'
+import { type SwarmParts, Swarms } from '@halley/topics/swarms'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { HalleyError, type JoinableTopics } from 'halley'
 import type { Client } from 'halley/internal'
-import { type Channels, JoiningTopics, type SwarmParts, Swarms } from 'halley/topics'
 import type { SimulatedNode } from './classes.ts'
 import { addressesOf } from './process.ts'
 

@@ -1,7 +1,8 @@
 // Lets a test stand in for the destinations of webhooks and of a workflow's `fetch`. No request
 // leaves the process.
 import { wallMs } from '@halley/clock'
-import { encodeValue, SEND_BYTES, STREAM_BYTES, urlOf, type Value } from '@halley/model'
+import { encodeValue, SEND_BYTES, STREAM_BYTES, type Value } from '@halley/model'
+import { urlOf } from '@halley/objects'
 import type { Outside } from '@halley/simulator'
 
 type Webhook = Parameters<Outside['post']>[1]

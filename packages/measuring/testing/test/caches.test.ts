@@ -2,7 +2,7 @@
 // discarded runs, deploys and changes of leader.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions } from '../src/index.ts'
 

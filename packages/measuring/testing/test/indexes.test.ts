@@ -1,8 +1,9 @@
 // The indexes of classes in a simulated network, compared with what the instances hold.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createPrng } from '@halley/basics'
 import type { IndexQuery } from '@halley/class-model'
-import { createPrng, type Value } from '@halley/model'
+import type { Value } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 

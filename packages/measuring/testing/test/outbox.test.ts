@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Answer } from '@halley/aso'
-import { groupOf } from '@halley/cores'
 import { orderedKey, type Value } from '@halley/model'
+import { groupOf } from '@halley/node/cores'
 import { classCode, counterCode, MERGING } from '../../../../test/support/class-code.ts'
 import {
   createTestNetwork,

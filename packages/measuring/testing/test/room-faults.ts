@@ -2,7 +2,7 @@
 // it, also with planted faults.
 import assert from 'node:assert/strict'
 import { readObject } from '@halley/aso'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import type { RoomHandle } from 'halley'
 import type Board from '../../../../test/support/board.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'

@@ -1,7 +1,8 @@
 // Rows in a simulated network, with handlers in the real sandbox.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, type Value } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import type { Value } from '@halley/model'
 import type { ExportedObject } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'

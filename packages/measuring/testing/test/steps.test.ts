@@ -33,7 +33,7 @@ async function installed(t: TestContext): Promise<string> {
     )
   }
   await copy('halley-dht', '../../../interfaces/client/src', { './steps': './steps/caller.ts' })
-  await copy('@halley/model', '../../../dht/model/src', { './*': './*.ts' })
+  await copy('@halley/model', '../../../dht/model/src', { './json': './values/for-browsers.ts' })
   return packages
 }
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { sha256, type Value } from '@halley/model'
+import { NodeTopics, type TopicParts } from '@halley/topics'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import { NodeTopics, type TopicParts } from 'halley/topics'
 import {
   createTestNetwork,
   type TestNetwork,

@@ -2,7 +2,7 @@
 // that nobody has cancelled. The tests share one network, in which each body is a run of its own.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { RULES } from '@halley/model'
+import { RULES } from '@halley/sandbox/rules'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork } from '../src/index.ts'
 import { under } from './released/old-workflows.ts'

@@ -2,7 +2,7 @@
 // that it can catch.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RULES } from '@halley/model'
+import { RULES } from '@halley/sandbox/rules'
 import { under } from './released/old-workflows.ts'
 import { startFlow } from './workflow-network.ts'
 

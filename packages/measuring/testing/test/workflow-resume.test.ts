@@ -2,7 +2,7 @@
 // gives it up.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { RULES } from '@halley/model'
+import { RULES } from '@halley/sandbox/rules'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { under } from './released/old-workflows.ts'
 import { startFlow } from './workflow-network.ts'

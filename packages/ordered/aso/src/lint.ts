@@ -6,8 +6,8 @@
 // Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask
 // about one function or class is worked out once.
 import type { Node } from '@babel/types'
+import { isNearMiss, nearestName } from '@halley/basics/spelling'
 import { hasIntl } from '@halley/model'
-import { isNearMiss, nearestName } from '@halley/model/spelling'
 import { COMET_MEMBERS, RENAMED_MEMBERS } from './comet-members.ts'
 import { mergeFindings } from './lint-merges.ts'
 import { Calls } from './syntax/calls.ts'

@@ -5,7 +5,7 @@
 import { stripTypeScriptTypes } from 'node:module'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { unknownOption } from '@halley/model/spelling'
+import { unknownOption } from '@halley/basics/spelling'
 import { type Place, SourceError } from './errors.ts'
 import { isTypeScript, readSource } from './files.ts'
 

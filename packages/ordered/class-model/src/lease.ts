@@ -15,7 +15,9 @@
 // - One lost Raft group must not stop the instances in all others. A node that reaches most nodes
 //   and most groups would have heard of a deploy from them, so it uses its copy too. A paused node
 //   hears nothing, so a pause as long as the lease ends this exception.
-import { type Failure, LruMap, type Millis, type NodeId } from '@halley/model'
+
+import { LruMap, type Millis } from '@halley/basics'
+import type { Failure, NodeId } from '@halley/model'
 
 /**
  * The longest that a node which is down delays a deploy. Calls wait for the catalog's group if it

@@ -2,6 +2,8 @@
 // read and write them. Connections are attachments (keyed values stored beside the object's state),
 // so they commit together with the changes of `onJoin` and `onLeave`. Broadcasts are part of an
 // event's outcome, and are never stored.
+
+import type { Millis } from '@halley/basics'
 import {
   type Attachments,
   type Broadcast,
@@ -14,7 +16,6 @@ import {
   isPlainObject,
   keyText,
   LEAVING_TABLE,
-  type Millis,
   ModelError,
   textKey,
   USER_BYTES,

@@ -1,7 +1,8 @@
 // Computes the metrics of the Raft groups at this node: storage, missing members, late timers.
 // It only reads, so it wakes no quiescent (idle) group. It reads the state on the disk, which is up
 // to a heartbeat old.
-import { type Millis, under } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { under } from '@halley/model'
 import { keyNumber } from './disk/journal.ts'
 import type { Group } from './groups/group.ts'
 import { countOf, KEYS } from './objects/format.ts'

@@ -25,6 +25,7 @@ export {
   sendError
 } from './outbox/format.ts'
 export { answerTo } from './outbox/inbox.ts'
+export { baseOf, type DestinationUrls, route } from './outbox/routing.ts'
 export { answered } from './outbox/saved.ts'
 export type {
   ClassResult,

@@ -1,12 +1,8 @@
 // The settings of ordered objects, their defaults, and the counters that the Raft core reports as
 // metrics.
-import {
-  type Counts,
-  type DestinationUrls,
-  type DestinationUsers,
-  NO_ROOM_COUNTS,
-  type Quorum
-} from '@halley/model'
+import { type Counts, NO_ROOM_COUNTS } from '@halley/basics'
+import type { DestinationUsers, Quorum } from '@halley/model'
+import type { DestinationUrls } from './outbox/routing.ts'
 import type { RaftTimes } from './raft/leader.ts'
 import type { LogLimits } from './raft/log.ts'
 

@@ -28,17 +28,13 @@
 //              member that allows more
 //   stray      a member that hears from no leader, and names itself in a `find`
 
+import { Counts, createPrng, type Deadline, LruMap, type Millis } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
-  Counts,
-  createPrng,
-  type Deadline,
   type Failure,
   type Key,
-  LruMap,
   type Message,
-  type Millis,
   type NodeId,
   OUTAGE_MS,
   OUTCOME_UNKNOWN,

@@ -1,14 +1,9 @@
 // What the parts of this core get from their surroundings, at three levels: the node, one of its
 // groups, and one term as that group's leader. Each part extends one of these by what it alone
 // needs.
-import type {
-  Actor,
-  ClusterClocks,
-  Millis,
-  NodeId,
-  StalledPart,
-  StorageShares
-} from '@halley/model'
+
+import type { ClusterClocks, Millis } from '@halley/basics'
+import type { Actor, NodeId, StalledPart, StorageShares } from '@halley/model'
 import type { Journal } from './disk/journal.ts'
 import type { UsageBounds } from './objects/usage-bounds.ts'
 import type { OrderCounts, OrderOptions } from './options.ts'

@@ -1,7 +1,8 @@
 // The assignment of groups to nodes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, encodeValue, type NodeId, orderedKey } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { encodeValue, type NodeId, orderedKey } from '@halley/model'
 import { groupKeys, MAX_GROUPS } from '../src/disk/layout.ts'
 import { assign } from '../src/groups/assignment.ts'
 import { Campaigns } from '../src/groups/campaigns.ts'

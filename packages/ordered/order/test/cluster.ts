@@ -3,10 +3,10 @@
 // it is, and counts messages.
 
 import assert from 'node:assert/strict'
+import type { ClockSample } from '@halley/basics'
 import {
   type ClientRequest,
   type ClientResponse,
-  type ClockSample,
   type Code,
   encodeValue,
   type Failure,

@@ -2,7 +2,8 @@
 // away.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, encodeValue, type NodeId, orderedKey } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { encodeValue, type NodeId, orderedKey } from '@halley/model'
 import { GROUP_SET_KEY, PLEDGE_KEY } from '../src/disk/layout.ts'
 import { nextElectorate } from '../src/groups/electorate.ts'
 import { Cluster } from './cluster.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { createPrng, Reader } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { Reader } from '@halley/model'
 import type { Change } from '../src/disk/journal.ts'
 import { entryBytes, entryOf, LastValues, LOG_ENTRY } from '../src/raft/entries.ts'
 

@@ -4,7 +4,8 @@
 // but the hoarding.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, encodeValue } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import { encodeValue } from '@halley/model'
 import type { Change } from '../src/disk/journal.ts'
 import type { GroupMessageOf } from '../src/group-messages.ts'
 import { nodeOf } from '../src/raft/members.ts'

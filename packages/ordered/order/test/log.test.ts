@@ -2,7 +2,7 @@
 // queue anywhere.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { type Change, Journal, keyNumber, numberKey } from '../src/disk/journal.ts'
 import { groupKeys, LOG_START } from '../src/disk/layout.ts'
 import { View } from '../src/objects/view.ts'

@@ -2,7 +2,7 @@
 // the journal reaches the disk.
 
 import assert from 'node:assert/strict'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { Journal } from '../src/disk/journal.ts'
 import { ENTRY, groupKeys, LOG_START, VOTE } from '../src/disk/layout.ts'
 import { ORDER_DEFAULTS } from '../src/options.ts'

@@ -1,6 +1,8 @@
 // Messages for tests: real ones from a cluster at work, and the same with odd values in their
 // fields.
-import { encodeValue, type Key, type NodeId, orderedKey, type Prng } from '@halley/model'
+
+import type { Prng } from '@halley/basics'
+import { encodeValue, type Key, type NodeId, orderedKey } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
 import type { IndexQuestion } from '../src/indexes/format.ts'

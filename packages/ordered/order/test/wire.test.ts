@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import type { GroupMessage } from '../src/group-messages.ts'
 import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
 import { busyCluster, membersOf, oddly, typeOf } from './odd-messages.ts'

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { TROUBLE } from '@halley/node/trouble'
 import type { HealthView, HintsView, RingView, Status } from 'halley'
 import { COUNTERS } from 'halley/internal'
-import { TROUBLE } from 'halley/trouble'
 import { FakeNode } from '../../../interfaces/gateway/test/fake-node.ts'
 import { type Captured, captured } from './captured.ts'
 

@@ -11,14 +11,14 @@ import { after, before, type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { type ClientOptions, createClient, createUser } from '@halley/client'
 import { type Gateway, startGateway } from '@halley/gateway'
-import { LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import {
   IdentityProvider,
   ISSUER,
   inSeconds,
   WHO
-} from '../../../interfaces/library/test/identity-provider.ts'
-import { Nodes } from '../../../interfaces/library/test/ordered-nodes.ts'
+} from '../../../../test/support/identity-provider.ts'
+import { Nodes } from '../../../../test/support/ordered-nodes.ts'
+import { LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import { captured } from './captured.ts'
 
 const ANN = `${ISSUER}#ann`

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { until } from '../../../../test/support/wait.ts'
-import { Nodes } from '../../../interfaces/library/test/ordered-nodes.ts'
 import { captured } from './captured.ts'
 
 const cart = (onMerge: string) => `export default {

@@ -7,8 +7,8 @@ import { createClient, createUser } from '@halley/client'
 import { startGateway } from '@halley/gateway'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { eventually, LIMIT_MS } from '../../../../test/support/wait.ts'
-import { Nodes } from '../../../interfaces/library/test/ordered-nodes.ts'
 import { captured } from './captured.ts'
 
 const BOARD = `export default class Board {

@@ -52,7 +52,7 @@ const IN_BROWSER: Record<string, string> = {
 const OF_LIBRARY = `
   export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
   export { Client, HalleyError, Logs, Operators } from '@halley/local-client'
-  export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'`
+  export { evaluate, evaluateJob } from '@halley/node/handlers'`
 
 const COMMON = {
   bundle: true,

@@ -84,7 +84,7 @@ const services = /** @type {Services} */ ({
  * Runs one script, before the object's code, and makes each property of its result a global.
  * @param {(services: Services) => Record<PropertyKey, unknown>} install the script
  * @param {number} rules the revision that the object's code declares
- *   (packages/dht/model/src/rules.ts).
+ *   (sandbox/src/rules.ts).
  * Scripts import it, so that stored code keeps its behaviour
  */
 export const provide = (install, rules) => {

@@ -14,7 +14,7 @@ const NEEDS_CAPABILITIES = `comet.replyAll() needs an array of at most ${MAX_CAL
 
 /**
  * A dated capability begins with this prefix, followed by its client's deadline in seconds, as 8
- * hex digits (packages/dht/model/src/capability.ts).
+ * hex digits (packages/dht/model/src/requests/capability.ts).
  */
 const DATED = 'da7e'
 /** The clock skew that is allowed between two nodes. */

@@ -1,5 +1,5 @@
 // The names by which a workflow's export `rules` selects a revision
-// (packages/dht/model/src/rules.ts).
+// (sandbox/src/rules.ts).
 
 /** From revision 1 on. @type {unknown[]} */
 export const RULE_NAMES = ['0.3', '0.4', '0.5']

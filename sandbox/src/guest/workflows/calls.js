@@ -19,7 +19,7 @@ const ARGUMENTS_BYTES = 64 * 1024
 
 /**
  * A prefix of a message's method, which makes the receiver run it as a public method
- * (packages/dht/model/src/ordered.ts).
+ * (packages/dht/model/src/requests/ordered.ts).
  */
 export const CALL = 'await '
 
@@ -71,7 +71,7 @@ export const remoteInstance = (name, id) => {
 
 /**
  * `comet.queries`. Messages to one key wait for each other, so each query gets a key of its own
- * (RUN_QUERY in packages/dht/model/src/ordered.ts).
+ * (RUN_QUERY in packages/dht/model/src/requests/ordered.ts).
  * @param {unknown} name
  */
 export const remoteQueries = (name) => {

@@ -18,7 +18,7 @@ export interface Run {
   /** The version of the code. The node writes it (packages/dht/objects/src/events/runs.ts). */
   version?: number
   /**
-   * The revision of the rules that the journal follows (packages/dht/model/src/rules.ts).
+   * The revision of the rules that the journal follows (sandbox/src/rules.ts).
    * The node loads the code under it. Absent while the run is restarting, and otherwise 1 if
    * absent.
    */

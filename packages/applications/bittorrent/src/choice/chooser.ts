@@ -2,8 +2,8 @@
 // supplies the candidates. So one chooser serves the DHT and the trackers, needs no quorum, and can
 // be replaced while the swarms live on.
 import type { TrackerClient } from '@halley/aso'
+import { defined, type LruMap } from '@halley/basics'
 import { type Endpoint, otherFamily, showEndpoint } from '@halley/mainline'
-import { defined, type LruMap } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
 import type { Offer, PeerQuery, SwarmPeer, Swarms } from '../swarms.ts'
 

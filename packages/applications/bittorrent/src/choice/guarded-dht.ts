@@ -1,9 +1,10 @@
 // Lets a tracker object decide before a client of the DHT is stored. A client usually looks a swarm
 // up before it announces itself, and the verdict on the lookup then counts. But a token is valid
 // for every swarm, so the object is asked about an announcement that follows no lookup.
+
+import { LruMap } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
 import { type Endpoint, familyOf, showEndpoint } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { BittorrentError, isOutage, isRefusal } from '../errors.ts'
 import { OVERLOADED } from '../load/backlog.ts'
 import { MAX_ADDRESSES, TOKEN_SECRET_MS } from '../mainline/limits.ts'

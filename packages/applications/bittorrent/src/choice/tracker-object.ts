@@ -4,8 +4,9 @@
 
 import { randomUUID } from 'node:crypto'
 import type { TrackerClient, TrackerRequest } from '@halley/aso'
+import { LruMap } from '@halley/basics'
 import { holderOf } from '@halley/mainline'
-import { decodeValue, isPlainObject, LruMap } from '@halley/model'
+import { decodeValue, isPlainObject } from '@halley/model'
 import {
   createSandbox,
   type Sandbox,

@@ -1,8 +1,9 @@
 // Counts the announcements that this gateway has accepted in the last hour, in intervals of ten
 // seconds. The counts are in memory.
+
+import { CountMap } from '@halley/basics'
 import { steadyMs, wallMs } from '@halley/clock'
 import { familyOf } from '@halley/mainline'
-import { CountMap } from '@halley/model'
 
 const INTERVAL_MS = 10_000
 const INTERVALS = 360

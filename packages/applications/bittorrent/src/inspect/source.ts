@@ -1,7 +1,7 @@
 // Reads the counts and the peers of one swarm for the operator. The trackers are one source of
 // swarms, and the DHT is another. Each has its peers in a table, in objects, or in both
 // (../stores.ts).
-import { defined } from '@halley/model'
+import { defined } from '@halley/basics'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
 import { sumCounts } from '../swarm/swarm.ts'
 import type { SwarmCounts } from '../swarms.ts'

@@ -17,8 +17,8 @@
 // Each start of a gateway begins a new log, called a run. It takes over its node's earlier runs,
 // and those of gateways that are gone: the next compaction copies their records, and deletes them.
 import { hash, randomBytes } from 'node:crypto'
+import { TokenBucket } from '@halley/basics'
 import { every, steadyMs } from '@halley/clock'
-import { TokenBucket } from '@halley/model'
 import { distance, type HalleyNode } from 'halley'
 import { within } from '../busy.ts'
 import type { BittorrentCounts } from '../counts.ts'

@@ -2,8 +2,8 @@
 // fetching them (BEP 33). They are cached, because building them is expensive and anybody may ask
 // for them.
 import { createHash } from 'node:crypto'
+import { LruMap } from '@halley/basics'
 import { type Family, ipBytes } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { type SwarmPeer, type Swarms, swarmName } from '../swarms.ts'
 import { FILTER_MS, FILTER_PEERS, FILTERED_SWARMS } from './limits.ts'
 import type { Reply } from './reply.ts'

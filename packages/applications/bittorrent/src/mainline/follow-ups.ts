@@ -5,8 +5,8 @@
 // which are rarely gateways. So once two clients have asked for a swarm, the gateway looks it up
 // too. It accepts only those clients, because it knows the distance of nobody else.
 
+import { LruMap, TokenBucket } from '@halley/basics'
 import { type Endpoint, hexOf, showEndpoint } from '@halley/mainline'
-import { LruMap, TokenBucket } from '@halley/model'
 import { FOLLOW_UPS } from './limits.ts'
 import type { MeasuredClient } from './proximity.ts'
 

@@ -8,6 +8,7 @@
 // whole, at a low rate. `RoundTrips` pings clients, so that they can be offered near peers. A
 // `readOnly` sender answers no queries (BEP 43), and so is not pinged.
 
+import { LruMap, TokenBucket } from '@halley/basics'
 import type { Contact, RoutingTable } from '@halley/mainline'
 import {
   bytesOf,
@@ -33,7 +34,6 @@ import {
   search,
   showEndpoint
 } from '@halley/mainline'
-import { LruMap, TokenBucket } from '@halley/model'
 import type { BittorrentCounts } from '../counts.ts'
 import { programOfNode } from '../inspect/clients.ts'
 import { OVERLOADED } from '../load/backlog.ts'

@@ -12,8 +12,8 @@
 //   4. Items, samples and filters cannot be shortened. They are sent in full, but at a low rate
 //      (`UNPROVEN`).
 
+import { LruMap } from '@halley/basics'
 import type { Endpoint } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { RateLimit } from '../rates.ts'
 import {
   CHALLENGES,

@@ -18,8 +18,8 @@
 // 3 offers those without a time. A client gets a full answer if few peers have a time, as after a
 // restart, or if the swarm is so small that it needs them all.
 import { hash } from 'node:crypto'
+import { LruMap } from '@halley/basics'
 import { familyOf, holderOf, scopeOf, showEndpoint } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
 import { SILENT_MS } from '../swarm/limits.ts'
 import { type PeerQuery, type SwarmPeer, swarmName } from '../swarms.ts'

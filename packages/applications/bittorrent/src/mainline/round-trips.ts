@@ -9,8 +9,8 @@
 // A client is an address with a port: hosts that share an address may be far apart, and must not
 // change each other's times.
 
+import { LruMap } from '@halley/basics'
 import { type Endpoint, showEndpoint } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import {
   FIRST_PINGS,
   MAX_ADDRESSES,

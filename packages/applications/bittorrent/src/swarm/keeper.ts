@@ -10,9 +10,9 @@
 // `defer` returns at once, and leaves the put for later, so that a busy gateway can still answer in
 // time.
 
+import { TokenBucket } from '@halley/basics'
 import { steadyMs, wallMs } from '@halley/clock'
 import { type Endpoint, type Family, familyOf } from '@halley/mainline'
-import { TokenBucket } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { within } from '../busy.ts'
 import { clientOf } from '../choice/chooser.ts'

@@ -2,8 +2,8 @@
 // of this gateway. When an address has used up its places in a swarm, each new peer displaces its
 // oldest one.
 
+import { LruMap } from '@halley/basics'
 import { type Endpoint, holderOf, isLocal } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
 import { CACHED_PEERS } from './limits.ts'
 import { type KnownPeer, knownPeer } from './record.ts'

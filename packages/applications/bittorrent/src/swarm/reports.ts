@@ -2,7 +2,7 @@
 // once. A client repeats the report if it missed the answer, and at each of its addresses; some
 // repeat it with every announcement. A swarm cannot recognize all of these: it knows peers only by
 // their addresses, and the code of a stored object may count every report.
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import { MAX_COMPLETIONS, SILENT_MS } from './limits.ts'
 
 export class Reports {

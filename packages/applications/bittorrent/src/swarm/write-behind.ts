@@ -6,8 +6,8 @@
 // the queue is full, a peer just stays in the table until it expires. If the table is full too, new
 // peers beyond CALM_RATE are refused.
 
+import { TokenBucket } from '@halley/basics'
 import { type Endpoint, type Family, showEndpoint } from '@halley/mainline'
-import { TokenBucket } from '@halley/model'
 import { withoutSpares } from '../address-limit.ts'
 import { within } from '../busy.ts'
 import { BittorrentError, isOutage } from '../errors.ts'

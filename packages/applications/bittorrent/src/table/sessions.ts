@@ -13,7 +13,7 @@
 //   gateway 1 credits 100 → 300
 //   gateway 2 credits 100 → 250     the overlap is 150, which gateway 2 takes back
 import { hash } from 'node:crypto'
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import type { Ledger } from '../ledger/ledger.ts'
 import { Table } from '../ledger/table.ts'
 

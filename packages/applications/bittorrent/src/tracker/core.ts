@@ -6,6 +6,7 @@
 // The ledger (../ledger/ledger.ts) replicates the trackers' tables. Changes that `Ledger.commit`
 // gathers within a few milliseconds share one write, a round.
 
+import { LruMap } from '@halley/basics'
 import {
   COMPACT_BYTES,
   type Endpoint,
@@ -16,7 +17,6 @@ import {
   otherFamily
 } from '@halley/mainline'
 import { Shares } from '@halley/membership'
-import { LruMap } from '@halley/model'
 import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, isOutage, isRefusal, refused, tolerateOutage } from '../errors.ts'
 import { programOf } from '../inspect/clients.ts'

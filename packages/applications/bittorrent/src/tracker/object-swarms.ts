@@ -2,8 +2,8 @@
 // peers. It serves them from Halley objects that run the operator's code, in place of the table in
 // memory (../table/swarm-table.ts).
 
+import { LruMap } from '@halley/basics'
 import { compactList, type Endpoint, otherFamily } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { inTime } from '../busy.ts'
 import { placesForOther, type Supply } from '../dual-stack.ts'
 import { BittorrentError } from '../errors.ts'

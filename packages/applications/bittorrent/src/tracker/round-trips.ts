@@ -5,8 +5,8 @@
 // gateway may probe: it opens a TCP connection to the announced port, as trackers do to detect
 // NATs, and sends nothing. A refusal takes a round trip too.
 import { connect } from 'node:net'
+import { LruMap } from '@halley/basics'
 import { type Endpoint, showEndpoint } from '@halley/mainline'
-import { LruMap } from '@halley/model'
 import { TIMING } from './limits.ts'
 
 export class ClientTimes {

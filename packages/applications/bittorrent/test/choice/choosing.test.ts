@@ -4,7 +4,7 @@ import { FRESH_MS, MAX_WAIT_MS, OVERLOADED, UNHURRIED } from '../../src/load/bac
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import type { Value } from 'halley'
 import { withoutSpares } from '../../src/address-limit.ts'
 import { type Chooser, chosenSwarms } from '../../src/choice/chooser.ts'

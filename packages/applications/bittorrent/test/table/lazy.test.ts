@@ -1,7 +1,7 @@
 // What a busy gateway logs after its answer, and what it still logs before.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { TokenBucket } from '@halley/model'
+import { TokenBucket } from '@halley/basics'
 import { until } from '../../../../../test/support/wait.ts'
 import { ABANDONED_MS, PAGE_BYTES, WRITE_RATE } from '../../src/ledger/limits.ts'
 import { RecentKeys } from '../../src/policy/recent-keys.ts'

@@ -1,5 +1,5 @@
 // Holds the queries of one program to the rates that the manual states.
-import { LruMap, TokenBucket } from '@halley/model'
+import { LruMap, TokenBucket } from '@halley/basics'
 import type { Clock } from './clock.ts'
 
 const ALL = { size: 50, gain: 20, everyMs: 1_000 }

@@ -3,8 +3,9 @@
 //
 // Each topic has a UDP socket of its own. So a peer that joins again is listed at a new port, where
 // the others knock at once.
+
+import { TokenBucket } from '@halley/basics'
 import { guarded } from '@halley/clock'
-import { TokenBucket } from '@halley/model'
 import type { Channel, ChannelListener, NodeLibp2p } from '@halley/network'
 import { directConnections, UdpSocket } from '@halley/network/direct'
 import { canonicalIp } from '../addresses.ts'

@@ -4,7 +4,7 @@
 // watches that hash, and knocks at whatever is listed (entries.ts). Where knocks cross, a path
 // opens (paths.ts).
 import { setMaxListeners } from 'node:events'
-import type { TokenBucket } from '@halley/model'
+import type { TokenBucket } from '@halley/basics'
 import { type Endpoint, type Family, familyOf, showEndpoint } from '../addresses.ts'
 import { Announcement, seenAs } from '../client/announcement.ts'
 import { Client, type Keeper, type OnPeers, type Shared } from '../client/client.ts'

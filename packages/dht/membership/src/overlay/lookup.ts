@@ -18,7 +18,7 @@
 //      rumours at once. It gives up all rumours if one of those fails, and the others are late.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 
 /** The number of disjoint paths. */
 export const PATHS = 4

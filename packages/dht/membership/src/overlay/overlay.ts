@@ -27,7 +27,8 @@
 // outsider was asked, but has not entered the roster: it is `silent`, or `other` if it answers but
 // stores nothing. A node that has caught a liar is wary for an hour: its lookups send extra probes
 // (lookup.ts).
-import { CountMap, LruMap, type Millis, type NodeId } from '@halley/model'
+import { CountMap, LruMap, type Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import {
   compareDistance,
   roughDistance,

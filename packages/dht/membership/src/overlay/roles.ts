@@ -6,7 +6,8 @@
 // decides. It becomes a visiting node if the network is established (has had N homes for a while,
 // standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from
 // the same two greetings, so a visiting node is never taken for a home, even briefly.
-import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'
+import type { NodeId } from '@halley/model'
+import { type QuorumSettings, quorumsDiffer } from '../peers/quorum-vote.ts'
 
 export interface RoleOptions {
   /** False: this node is a visiting node from the start. */
@@ -30,7 +31,7 @@ export interface RoleClaim {
   readonly quorum?: QuorumSettings
   /**
    * In an open network: the quorum that the homes have agreed on, if any
-   * (dht/model/src/quorum-vote.ts).
+   * (dht/membership/src/peers/quorum-vote.ts).
    */
   readonly agreed?: QuorumSettings
 }

@@ -18,7 +18,8 @@
 //      (../peers/shares.ts), it replaces only a node of that address.
 //
 // The current time is an argument of each method, so that tests need no clock.
-import { LruMap, type NodeId } from '@halley/model'
+import { LruMap } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { type Holder, NO_SOURCE, Shares } from '../peers/shares.ts'
 import { BUCKET_SIZE, compareDistance, nearestTo, sharedPrefixBits } from './distance.ts'
 

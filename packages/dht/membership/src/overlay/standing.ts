@@ -20,28 +20,27 @@
 // on it. How long this node has known another affects only its local decisions: when to drop an old
 // copy, when to move a group that it leads, and how many nodes to ask before it says that an object
 // does not exist.
+
+import { type Deadline, LruMap, type Millis } from '@halley/basics'
 import {
   ARRIVAL_MS,
-  type Deadline,
   ESTABLISHED_AFTER,
   EXPLORE_MS,
   FIXTURE_AFTER,
   HANDOVER_MS,
   INTRODUCTION_MS,
-  LruMap,
   MEETING_MS,
-  type Millis,
   type Neighbour,
   type NodeId,
   type PeerRules,
   type Quorum,
-  type QuorumSettings,
   raisedQuorum,
   SHORTAGE_MS,
   SUCCESSION_MS,
-  sha256,
-  type Tenures
+  sha256
 } from '@halley/model'
+import type { QuorumSettings } from '../peers/quorum-vote.ts'
+import type { Tenures } from '../peers/tenures.ts'
 import { BUCKET_SIZE, nearestTo } from './distance.ts'
 
 export interface StandingOptions {

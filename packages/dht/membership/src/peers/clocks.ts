@@ -13,14 +13,9 @@
 // Without a majority, the node falls back on the last time that it had reason to trust, as NTP does
 // in holdover. While its own clock differs from that, it is in doubt, and does nothing that cannot
 // be undone. The doubt ends when peers confirm the new time, or times out.
-import {
-  CLOCK_SKEW_MS,
-  type ClockSample,
-  LruMap,
-  type Millis,
-  type NodeId,
-  TIMED_PING
-} from '@halley/model'
+
+import { type ClockSample, LruMap, type Millis } from '@halley/basics'
+import { CLOCK_SKEW_MS, type NodeId, TIMED_PING } from '@halley/model'
 
 /**
  * A doubt ends after this time, so that a machine which has slept and finds no peers works again.

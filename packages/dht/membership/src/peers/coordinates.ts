@@ -15,11 +15,12 @@
 //
 // Later versions of Vivaldi also pull coordinates towards the origin. On measured round trips that
 // changed nothing, so it is left out.
+
+import type { Prng } from '@halley/basics'
 import {
   COORDINATE_DIMENSIONS,
   COORDINATE_MS,
   type Coordinate,
-  type Prng,
   roundCoordinate
 } from '@halley/model'
 

@@ -15,14 +15,8 @@
 //
 // A wrong suspicion costs little: another node takes the peer's copy, and hands it over a moment
 // later. A late one costs every request its timeout.
-import {
-  type Cancel,
-  Counts,
-  type Deadline,
-  Deadlines,
-  type Millis,
-  type NodeId
-} from '@halley/model'
+import { type Cancel, Counts, type Deadline, Deadlines, type Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import { LIVENESS_COUNTS } from '../counts.ts'
 

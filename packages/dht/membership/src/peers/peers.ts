@@ -2,18 +2,11 @@
 // are (round-trips.ts), what their clocks show (clocks.ts), and which version they run
 // (versions.ts). This class combines the four. The first three use pings, whose replies are called
 // pongs. A ping with the id 0 only probes whether the peer is up.
-import {
-  createPrng,
-  type Deadline,
-  earliest,
-  LruMap,
-  type Message,
-  type Millis,
-  type NodeId,
-  type PeerVersion
-} from '@halley/model'
+import { createPrng, type Deadline, earliest, LruMap, type Millis } from '@halley/basics'
+import type { Message, NodeId } from '@halley/model'
 import { PeerClocks } from './clocks.ts'
 import { Liveness, type LivenessEffect, type LivenessOptions } from './liveness.ts'
+import type { PeerVersion } from './peer-version.ts'
 import { type CoordinatesOptions, RoundTrips } from './round-trips.ts'
 import { PeerVersions, type PeerVersionsInit } from './versions.ts'
 
@@ -21,7 +14,7 @@ export interface PeersInit extends PeerVersionsInit {
   readonly options: LivenessOptions & CoordinatesOptions
   /** A random number, new at each start. */
   readonly boot: number
-  /** The wall clock (see model/time.ts). */
+  /** The wall clock (see basics/time.ts). */
   readonly wall: () => Millis
   readonly emit: (effect: PeersEffect) => void
 }

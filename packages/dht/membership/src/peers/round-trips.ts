@@ -11,16 +11,14 @@
 //
 // A busy process or a queue on the way makes a sample too long, but nothing makes it too short. So
 // the minimum of a peer's recent samples is used.
+
+import { Counts, type Deadline, type Millis, type Prng } from '@halley/basics'
 import {
   COORDINATE_MS,
   type Coordinate,
-  Counts,
-  type Deadline,
   distance,
   type Message,
-  type Millis,
   type NodeId,
-  type Prng,
   TIMED_PING
 } from '@halley/model'
 import { COORDINATE_COUNTS } from '../counts.ts'

@@ -7,7 +7,7 @@
 //
 // Peer ids are free to create, so the address is what stops an attacker. The peer's share protects
 // others at the same address.
-import { CountMap } from '@halley/model'
+import { CountMap } from '@halley/basics'
 
 const MULTIPLES = { peer: 2, address: 4 } as const
 

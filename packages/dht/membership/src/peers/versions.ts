@@ -10,15 +10,9 @@
 //                     the overlay forgets them, too
 //   open overlay      the connected nodes. Nothing is stored, so a stranger has no influence once
 //                     it is gone
-import {
-  type Deadline,
-  LruMap,
-  type Millis,
-  type NodeId,
-  OLDEST_PEER,
-  OWN_LEVEL,
-  type PeerVersion
-} from '@halley/model'
+import { type Deadline, LruMap, type Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
+import { OLDEST_PEER, OWN_LEVEL, type PeerVersion } from './peer-version.ts'
 
 export type StoredVersions = ReadonlyMap<NodeId, PeerVersion>
 

@@ -10,7 +10,8 @@
 //
 // An operator starts this, here or at another node. It also starts when a node finds on its disk
 // that it was leaving, or has left and still holds copies, because it crashed while leaving.
-import type { Deadline, Failure, Millis } from '@halley/model'
+import type { Deadline, Millis } from '@halley/basics'
+import type { Failure } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 
 export type DeparturePhase = 'storing' | 'telling' | 'moving' | 'gone'

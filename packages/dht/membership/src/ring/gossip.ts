@@ -13,15 +13,8 @@
 // two rings that formed separately find each other (section 4.8.2). Nodes that start together may
 // form such rings, so each outsider is asked as soon as it is connected. If an early round
 // overtakes its answer, it is asked again in the next regular one.
-import {
-  type Deadline,
-  GOSSIP_MEMBERS,
-  type Member,
-  type Message,
-  type Millis,
-  type NodeId,
-  type Prng
-} from '@halley/model'
+import type { Deadline, Millis, Prng } from '@halley/basics'
+import { GOSSIP_MEMBERS, type Member, type Message, type NodeId } from '@halley/model'
 import type { GossipCounts } from '../counts.ts'
 import type { Members } from './members.ts'
 

@@ -11,15 +11,11 @@
 // A node leaves in four phases: `storing` its record with the status `left`, `telling` another
 // member and storing that this one knows (`announced`), `moving` its copies to their new homes, and
 // `gone`. It also leaves if gossip says that an operator has removed it.
+import { Counts, type Deadline, earliest, type Millis, type Prng } from '@halley/basics'
 import {
-  Counts,
-  type Deadline,
-  earliest,
   type Member,
   type Message,
-  type Millis,
   type NodeId,
-  type Prng,
   type Membership as Stored,
   sha256
 } from '@halley/model'

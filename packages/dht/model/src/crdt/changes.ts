@@ -5,8 +5,9 @@
 // A write inside an entry of a map also renews the entry, and repeats the values of its `latest`
 // fields with their old ranks. So if the entry is removed concurrently, it survives with those
 // values. Its counters, sets and maps keep only what the removal has not seen.
+
+import type { Millis } from '@halley/basics'
 import { ModelError } from '../errors.ts'
-import type { Millis } from '../time.ts'
 import type { Value } from '../values/collections.ts'
 import { asRemoved, isTombstone, sumOf, withIncrement } from './counter.ts'
 import {

@@ -8,8 +8,9 @@
 //           write, so the next write can copy it (excerpt.ts)
 //   write   0 for that of the previous mark in its entry, 1 for the last write, or else 2 plus the
 //           index of its line, and then its stamp, counted from the line's first
-import { PLAIN_VALUE_BYTES } from '../limits.ts'
+
 import { databaseOf } from '../record/version.ts'
+import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
 import { decodeBoxed, encodeValue, type Value } from '../values/value.ts'
 import { Reader, WireError } from '../wire/reader.ts'
 import { Writer } from '../wire/writer.ts'

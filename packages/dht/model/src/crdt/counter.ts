@@ -12,7 +12,7 @@
 //
 // Riak keeps no such tombstone. There the result is 5 or 2, depending on which node has taken the
 // increment.
-import type { Millis } from '../time.ts'
+import type { Millis } from '@halley/basics'
 import {
   haveOnePeriod,
   isArchive,

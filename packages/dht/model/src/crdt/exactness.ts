@@ -7,7 +7,7 @@
 //     how to combine it.
 //
 // The write of an upgrade is named after its effect, so equal effects have equal actors.
-import { sha256 } from '../key.ts'
+import { sha256 } from '../record/key.ts'
 import { type EntryKey, typeOfEntry, UNDECLARED } from './declaration.ts'
 import { ACTOR_DIGITS } from './stored.ts'
 import {

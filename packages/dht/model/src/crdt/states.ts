@@ -1,9 +1,10 @@
 // The operations on the states of an object whose fields merge by themselves. Each takes and
 // returns encoded states. A "plain" state is one without its bookkeeping (stored.ts), as handlers
 // see it.
+
+import type { Millis } from '@halley/basics'
 import { ModelError, unlessInvalid } from '../errors.ts'
-import { sha256 } from '../key.ts'
-import type { Millis } from '../time.ts'
+import { sha256 } from '../record/key.ts'
 import {
   decodeBoxed,
   type EncodedValue,

@@ -8,8 +8,8 @@
 // write", and `seal` fills in the header once the dot is known. Whoever reads the tree next adds
 // that write to its line.
 import { unlessInvalid } from '../errors.ts'
-import { PLAIN_VALUE_BYTES } from '../limits.ts'
 import type { Actor } from '../record/version.ts'
+import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
 import { headOf, MAJOR, readHead } from '../values/cbor.ts'
 import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject } from '../values/value.ts'
 import { areSameRuns, joined } from '../wire/bytes.ts'

@@ -14,7 +14,7 @@
 //   max, min           the highest or the lowest value
 //   counter            the increments, added to the value of its latest mark, or else to the
 //                      initial value
-import type { Millis } from '../time.ts'
+import type { Millis } from '@halley/basics'
 import { encodeValue, timeOfDate, type Value } from '../values/value.ts'
 import { hasIncrements, mergeSpans, type Spans, sumOf } from './counter.ts'
 import {

@@ -1,5 +1,5 @@
+import type { Millis } from '@halley/basics'
 import { type Actor, databaseOf } from '../record/version.ts'
-import type { Millis } from '../time.ts'
 
 export interface Line {
   /**

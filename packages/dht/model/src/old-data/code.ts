@@ -6,9 +6,10 @@
 //                (removed-filter.ts) and then the names. Each name is URI-encoded, and follows `+`
 //                if the field had a value, or else `=`
 //   (deployed)   `isDeployed`
-import { sha256 } from '../key.ts'
-import { HANDLER_CHARACTERS, HANDLERS } from '../limits.ts'
+
 import { CODE_FIELDS, type Code, type RemovedField, type RemovedFields } from '../record/code.ts'
+import { sha256 } from '../record/key.ts'
+import { HANDLER_CHARACTERS, HANDLERS } from '../settings/limits.ts'
 import { FILTER_CHARACTERS, withNames } from './removed-filter.ts'
 
 const DEPLOYED = '(deployed)'

@@ -3,7 +3,7 @@
 // peer whose level it does not know yet. The value is:
 //
 //   operation (1 byte) · conditions · the parts of this operation, or the record to restore
-import type { ClientRequest, DeleteRequest, PutRequest } from '../request.ts'
+import type { ClientRequest, DeleteRequest, PutRequest } from '../requests/request.ts'
 import {
   checkedPut,
   readConditions,

@@ -5,7 +5,7 @@
 // upgrade, and so run every `onUpgrade` again. So each fact is read from a text that the compiler
 // has written since that release, and has to keep writing (measuring/testing/test/released). What a
 // bundle declares is in ../bundle.ts and ../rules.ts.
-import { classNameOf, isWorkflow, requestedGroups } from '../bundle.ts'
+import { classNameOf, isWorkflow, requestedGroups } from '../record/bundle.ts'
 
 /** Each fact is computed when it is read, because it may take a search through megabytes. */
 export interface Meaning {

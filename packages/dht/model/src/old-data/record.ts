@@ -1,6 +1,6 @@
 // A record as releases up to 0.3.0 store it. The hash of a request to restore a record covers this
 // form.
-import { defined } from '../defined.ts'
+import { defined } from '@halley/basics'
 import type { Code } from '../record/code.ts'
 import type { ObjectRecord, Sibling } from '../record/record.ts'
 import type { Timer } from '../record/timer.ts'

@@ -1,7 +1,7 @@
 // An instance remembers the names of the fields that were removed from its class. Release 0.3.0
 // keeps the names that it has no room for (code.ts) in this Bloom filter. A leading `#` or `_` is
 // ignored. The names cannot be recovered, so an instance that has a filter keeps it.
-import { sha256 } from '../key.ts'
+import { sha256 } from '../record/key.ts'
 
 /**
  * Each character holds six bits, and each name sets four. False positives: one in 7,000 with 100

@@ -4,7 +4,7 @@
 //   the sender was told of a failure   the id of the send ends with `+`
 //   a webhook's body is missing        its answer has an error, although its status is a success.
 //                                      Exports have this form, too
-import { type MissingBody, SEND_BYTES, type SendError } from '../mail.ts'
+import { type MissingBody, SEND_BYTES, type SendError } from '../requests/mail.ts'
 
 const TOLD = '+'
 

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { bytesToNumberLE, equalBytes } from '@noble/curves/utils.js'
-import { isWeakKey } from '../entries.ts'
+import { isWeakKey } from '../record/entries.ts'
 
 const { Point } = ed25519
 const POINT_BYTES = 32

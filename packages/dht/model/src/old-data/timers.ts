@@ -7,10 +7,11 @@
 //   a packed retry      is a part of the timer's own due time, if the object has too many timers
 //                       for a second entry. Ten bits are left for the time of the retry, so it is
 //                       moved back to one of RUNGS
-import { sha256 } from '../key.ts'
-import { TIMERS } from '../limits.ts'
+
+import type { Millis } from '@halley/basics'
+import { sha256 } from '../record/key.ts'
 import type { Timer } from '../record/timer.ts'
-import type { Millis } from '../time.ts'
+import { TIMERS } from '../settings/limits.ts'
 
 /**
  * Added to the due time of a retry's entry, so that a release which knows no retries never runs it.

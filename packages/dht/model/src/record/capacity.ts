@@ -7,7 +7,7 @@ import {
   RECORD_SIBLINGS,
   VECTOR_COUNTER,
   VECTOR_ENTRIES
-} from '../limits.ts'
+} from '../settings/limits.ts'
 import { CODE_FIELDS, type Code } from './code.ts'
 import { CONTENT_FIELDS, type Content, hasLargeValue, merge, type ObjectRecord } from './record.ts'
 import { SHARED_CODE_CHARACTERS } from './sources.ts'

@@ -6,7 +6,7 @@ import {
   PLAIN_VALUE_BYTES,
   REMOVED_FIELDS,
   USER_BYTES
-} from '../limits.ts'
+} from '../settings/limits.ts'
 import { BOOLEAN, bytes, list, optional, PRESENCE, struct, text, utf8 } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 

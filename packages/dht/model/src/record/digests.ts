@@ -4,9 +4,9 @@
 //   contentDigest   equal if a reader sees the same in both copies
 
 import { createHash } from 'node:crypto'
-import type { Key } from '../key.ts'
-import { type Bits64, hashBits } from '../positions.ts'
+import type { Key } from './key.ts'
 import { titleOf } from './ownership.ts'
+import { type Bits64, hashBits } from './positions.ts'
 import { sameContent } from './reconcile.ts'
 import type { ObjectRecord } from './record.ts'
 

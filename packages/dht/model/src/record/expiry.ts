@@ -4,8 +4,9 @@
 // The tombstone keeps the version's dot and lineage. So the record still supersedes the same writes
 // and has the same digest (digests.ts), and a replica that has shrunk its copy is in sync with one
 // that has not.
-import { defined } from '../defined.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { defined } from '@halley/basics'
 import { creationTimeOf, isFirstVersion } from './history.ts'
 import type { ObjectRecord, Sibling } from './record.ts'
 import { endOfLife, reconciledSiblings } from './siblings.ts'

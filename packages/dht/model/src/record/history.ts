@@ -11,11 +11,10 @@
 //
 // Forgetting is safe. A version without a history counts as having changed every part and knowing
 // only itself. It then overwrites nothing, and only its descendants overwrite it.
-import { defined } from '../defined.ts'
-import { UNSTORED } from '../instance.ts'
-import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
-import { type Quorum, sameQuorum } from '../quorum.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { defined } from '@halley/basics'
+import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../settings/limits.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { type Codec, FLAG, flagged, list, oneOf, optional, utf8, whole } from '../wire/codecs.ts'
 import { Writer } from '../wire/writer.ts'
@@ -30,7 +29,9 @@ import {
   isSubset,
   unionOf
 } from './dot-set.ts'
+import { UNSTORED } from './instance.ts'
 import { type Ownership, titleOf } from './ownership.ts'
+import { type Quorum, sameQuorum } from './quorum.ts'
 import type { Timer } from './timer.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
 

@@ -22,13 +22,14 @@
 // A stored version may lack its lineage. So a version with code and without a lineage may continue
 // any write, and a record that has one proves nothing. That is why the clients' writes to such
 // objects have a lineage too, which says only that they are not derived.
-import { parseStub } from '../instance.ts'
-import { SIBLINGS } from '../limits.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { SIBLINGS } from '../settings/limits.ts'
 import { FLAG, flagged, list, optional, whole } from '../wire/codecs.ts'
 import type { Code } from './code.ts'
 import { DOT } from './dot-set.ts'
 import { areRelated, type History } from './history.ts'
+import { parseStub } from './instance.ts'
 import type { Timer } from './timer.ts'
 import { covers, type Dot, includesDot, sameDot, type VersionVector } from './version.ts'
 

@@ -8,11 +8,11 @@
 //
 // The result depends only on the versions, so all nodes with the same versions agree.
 
-import type { Key } from '../key.ts'
-import { CLOCK_SKEW_MS } from '../neighbour-times.ts'
-import type { NodeId } from '../request.ts'
+import type { Millis } from '@halley/basics'
+import { CLOCK_SKEW_MS } from '../peers/neighbour-times.ts'
+import type { NodeId } from '../requests/request.ts'
 import { type Ticks, unpackTicks } from '../stored/local-state.ts'
-import type { Millis } from '../time.ts'
+import type { Key } from './key.ts'
 import type { Sibling } from './record.ts'
 import { dueAtReplica, type Timer } from './timer.ts'
 

@@ -5,6 +5,11 @@
 // Nobody signs a record, so every other field is derived from the entries, and a receiver derives
 // it again. The dot is a hash of the state. Two records that differ therefore look concurrent, and
 // only packages/dht/replication/src/owned decides what supersedes what.
+
+import { unlessInvalid } from '../errors.ts'
+import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
+import { encodeList } from '../values/fast-value.ts'
+import { decodeValue, type EncodedValue, encodeValue, withinSize } from '../values/value.ts'
 import {
   compareEntries,
   ownerOf,
@@ -12,12 +17,8 @@ import {
   rulesOf,
   type SignedEntry,
   standingOf
-} from '../entries.ts'
-import { unlessInvalid } from '../errors.ts'
-import { type Key, sha256 } from '../key.ts'
-import { PLAIN_VALUE_BYTES } from '../limits.ts'
-import { encodeList } from '../values/fast-value.ts'
-import { decodeValue, type EncodedValue, encodeValue, withinSize } from '../values/value.ts'
+} from './entries.ts'
+import { type Key, sha256 } from './key.ts'
 import { EMPTY_RECORD, type ObjectRecord, type Sibling } from './record.ts'
 
 /**

@@ -12,10 +12,11 @@
 //
 // A version keeps the signature of the deploy that brought its code. So nobody can give an object
 // another's key, not even by an import.
-import { sha256 } from '../key.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
 import { FLAG, flagged, hex, optional, text, whole } from '../wire/codecs.ts'
 import type { Code } from './code.ts'
+import { sha256 } from './key.ts'
 import { type Predecessors, predecessorsOf } from './predecessors.ts'
 
 /** In place of a key to hand an object to: its code is never to change again. */

@@ -3,7 +3,7 @@
 // (reconcile.ts), and cannot outrank it (seniority.ts).
 //
 // Only the holders of an object know its incarnation, so a stranger cannot claim to follow it.
-import { INCARNATION_DIGITS } from '../limits.ts'
+import { INCARNATION_DIGITS } from '../settings/limits.ts'
 import { hex, list, struct } from '../wire/codecs.ts'
 
 export interface Predecessors {

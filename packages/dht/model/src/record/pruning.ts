@@ -29,8 +29,8 @@
 // removed at once. Then a replica that does not know of the new version yet would bring the old one
 // back.
 
-import { LAST_SECOND, VECTOR_LATEST } from '../limits.ts'
-import type { Millis } from '../time.ts'
+import type { Millis } from '@halley/basics'
+import { LAST_SECOND, VECTOR_LATEST } from '../settings/limits.ts'
 import { votesIn } from './seniority.ts'
 import type { Actor, Dot, EntryTimes, VersionVector } from './version.ts'
 

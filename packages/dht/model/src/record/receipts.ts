@@ -12,8 +12,9 @@
 //
 // A new receipt replaces the oldest one if that has lapsed, or if all reserved actors are in use.
 // Most objects never have one.
-import { VECTOR_COUNTER } from '../limits.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { VECTOR_COUNTER } from '../settings/limits.ts'
 import type { Actor, Dot, EntryTimes, VersionVector } from './version.ts'
 
 /**

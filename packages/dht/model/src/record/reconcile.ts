@@ -18,10 +18,8 @@
 //
 // All functions are pure, and stored versions never change. So nodes that hold the same versions
 // agree, in whatever order those arrived.
-import { defined } from '../defined.ts'
-import { UNSTORED } from '../instance.ts'
-import { SIBLINGS, TIMERS } from '../limits.ts'
-import { sameQuorum } from '../quorum.ts'
+import { defined } from '@halley/basics'
+import { SIBLINGS, TIMERS } from '../settings/limits.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { hasDot, unionOf } from './dot-set.ts'
 import {
@@ -42,9 +40,11 @@ import {
   withDeployOf,
   withSettingsOf
 } from './history.ts'
+import { UNSTORED } from './instance.ts'
 import { isRemnant, writesOf } from './lineage.ts'
 import { mergeTimers } from './object-timers.ts'
 import { followingOwnership, latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
+import { sameQuorum } from './quorum.ts'
 import { digestOfRequests, type Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
 import { awaitedCodeOf } from './upgrade-failure.ts'

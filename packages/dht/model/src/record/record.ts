@@ -24,13 +24,11 @@
 // a client's concurrent write, so lineage.ts has further rules that remove it. Which merge removes
 // it may depend on their order. But once one replica has removed it, all do, so they converge.
 
+import type { Millis } from '@halley/basics'
 import { CRDT_MARK } from '../crdt/declaration.ts'
 import { seal, splitState } from '../crdt/stored.ts'
-import { sha256 } from '../key.ts'
-import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
-import { isLargeObject } from '../object-limits.ts'
-import type { Quorum } from '../quorum.ts'
-import type { Millis } from '../time.ts'
+import { VALUE_BYTES, VECTOR_LATEST } from '../settings/limits.ts'
+import { isLargeObject } from '../settings/object-limits.ts'
 import { hex, PRESENCE, whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
@@ -42,6 +40,7 @@ import {
   historyOf,
   nextHistory
 } from './history.ts'
+import { sha256 } from './key.ts'
 import {
   cancelledOut,
   LINEAGE,
@@ -56,6 +55,7 @@ import {
 import { OWNERSHIP, type Ownership } from './ownership.ts'
 import { PREDECESSORS, type Predecessors } from './predecessors.ts'
 import { prune, touch } from './pruning.ts'
+import type { Quorum } from './quorum.ts'
 import { outrankedIn } from './seniority.ts'
 import { TIMER_FAILURES, type Timer, type TimerFailure } from './timer.ts'
 import { STORED_UPGRADE_FAILURE, type StoredUpgradeFailure } from './upgrade-failure.ts'

@@ -13,7 +13,7 @@
 //   actor = PREFIX · hash of both incarnations (8 digits) · hash of the voter (4 digits)
 //
 // Only the holders of an object know its incarnation, so nobody else can forge a vote against it.
-import { sha256 } from '../key.ts'
+import { sha256 } from './key.ts'
 import { type Predecessors, predecessorsOf } from './predecessors.ts'
 import { type Actor, type VersionVector, withDot } from './version.ts'
 

@@ -1,10 +1,11 @@
 // A record's versions as readers and events see them, after the rules of reconcile.ts. The record
 // itself keeps every concurrent version as it was written, because a later write may know only some
 // of them. If `merge` removed the others, its result would depend on the order of merging.
-import type { Quorum } from '../quorum.ts'
+
 import { areRelated } from './history.ts'
 import { clientTimeOf, isRemnant } from './lineage.ts'
 import { latestOwnership, ownershipAmong, titleOf } from './ownership.ts'
+import type { Quorum } from './quorum.ts'
 import {
   combine,
   groupByState,

@@ -1,8 +1,8 @@
 // On disk and in messages, a record can omit the source code of its object and name it by its hash.
 // This file removes and restores those sources. The cores only see complete records: the source is
-// put back when a record is read from the disk (interfaces/library/src/driver/disk/sources.ts) or
+// put back when a record is read from the disk (node/node/src/driver/disk/sources.ts) or
 // arrives from a peer (dht/request-path/src/source-exchange.ts).
-import { LruMap } from '../collections/lru-map.ts'
+import { LruMap } from '@halley/basics'
 import type { Code } from './code.ts'
 import type { ObjectRecord } from './record.ts'
 

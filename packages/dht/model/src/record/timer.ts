@@ -10,11 +10,11 @@
 // Late ticks. If several ticks were missed, onTimer runs once for all of them. `due` is the time of
 // the first one, and `missed` says how many followed it.
 
-import { sha256 } from '../key.ts'
-import { TIMER_NAME_BYTES, TIMERS } from '../limits.ts'
-import type { Millis } from '../time.ts'
+import type { Millis } from '@halley/basics'
+import { TIMER_NAME_BYTES, TIMERS } from '../settings/limits.ts'
 import { FLAG, flagged, list, optional, PRESENCE, text, utf8, whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
+import { sha256 } from './key.ts'
 
 /**
  * Where a timer runs. `primary`: once for the object, at the first of its homes that is up.

@@ -1,8 +1,8 @@
 // Changes that a merge makes to a version in memory, before the write that stores them has a dot.
 // The history (history.ts) names them UNSTORED until then.
-import { defined } from '../defined.ts'
-import { UNSTORED } from '../instance.ts'
+import { defined } from '@halley/basics'
 import { historyOf, type TimerHistory } from './history.ts'
+import { UNSTORED } from './instance.ts'
 import type { Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
 

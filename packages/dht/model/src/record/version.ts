@@ -28,7 +28,7 @@
 // so. So it writes under a new name after each start, as if its database were new. All names of a
 // database share a suffix, so that it recognises its own later events when it receives them from
 // other nodes.
-import { sha256 } from '../key.ts'
+import { sha256 } from './key.ts'
 
 /**
  * A database that writes versions, or one of its epochs: 16 hex digits. A node whose disk was wiped

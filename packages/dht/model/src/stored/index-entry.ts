@@ -14,9 +14,15 @@
 // `n`, the object's number of replicas, comes first. Objects with different N are on different sets
 // of nodes, so anti-entropy compares them separately.
 
-import { type Key, keyBytes, keyFromBytes } from '../key.ts'
-import { LAST_SECOND } from '../limits.ts'
-import { type Bits64, positionOf, type Region, regionBits, regionStart } from '../positions.ts'
+import { type Key, keyBytes, keyFromBytes } from '../record/key.ts'
+import {
+  type Bits64,
+  positionOf,
+  type Region,
+  regionBits,
+  regionStart
+} from '../record/positions.ts'
+import { LAST_SECOND } from '../settings/limits.ts'
 import type { OwnerBytes } from './owner-bytes.ts'
 
 /** What the index knows about a copy. */

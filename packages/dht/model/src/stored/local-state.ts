@@ -7,8 +7,9 @@
 //   for each timer     the length of its name (1 byte), the name, and when the last tick that has
 //                      run was due (8 bytes)
 //   state              encoded, or nothing if no handler has set one
-import { INCARNATION_DIGITS } from '../limits.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { INCARNATION_DIGITS } from '../settings/limits.ts'
 import { type EncodedValue, encodeValue } from '../values/value.ts'
 
 /** For each timer, by name: when the last tick that has run was due. */

@@ -3,10 +3,10 @@
 // owner of the latest version. An owner is written as a short hash (its mark) instead of a name, so
 // that the entries of the index stay small. The guests of all of a user's owned keys count as
 // another owner, so that they cannot use up that user's storage.
-import { memoize } from '../collections/memoize.ts'
-import { hashBits } from '../positions.ts'
+import { memoize } from '@halley/basics'
 import { siblingBytes } from '../record/capacity.ts'
 import { bytesOfGuests } from '../record/owned.ts'
+import { hashBits } from '../record/positions.ts'
 import type { Content, ObjectRecord } from '../record/record.ts'
 
 /** The mark of an owner: an integer below 2^53. */

@@ -3,8 +3,9 @@
 // and keeps only these in memory.
 //
 //   stored key: time in milliseconds (8 bytes) · the bytes of the object's key
-import { compareKeys, type Key, keyBytes, keyFromBytes } from '../key.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { compareKeys, type Key, keyBytes, keyFromBytes } from '../record/key.ts'
 
 /** The next timer of a copy is due at this time. */
 export interface TimerEntry {

@@ -5,7 +5,7 @@
 // The text is that of `toJson` or `toPlainJson` (json.ts), except that a Map which becomes an
 // object keeps the order of its integer keys.
 
-import { VALUE_DEPTH } from '../limits.ts'
+import { VALUE_DEPTH } from '../settings/limits.ts'
 import { CBOR_TAG, MAJOR, SIMPLE, timeAt } from './cbor.ts'
 import { decodeFast } from './fast-value.ts'
 import { base64Of } from './json.ts'

@@ -7,7 +7,7 @@
 // explains what is wrong with an invalid value, and decodes the forms of CBOR that nodes do not
 // write.
 
-import { VALUE_DEPTH } from '../limits.ts'
+import { VALUE_DEPTH } from '../settings/limits.ts'
 import { CBOR_TAG, halfBits, halfFloat, MAJOR, SIMPLE, timeAt } from './cbor.ts'
 import { plainCollection, unboxed, type Value } from './collections.ts'
 

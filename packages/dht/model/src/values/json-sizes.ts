@@ -1,7 +1,7 @@
 // Refuses JSON text whose values cannot fit their limit, before it is parsed. The checks are lower
 // bounds: whatever `encodeValue` would accept passes them.
 import { ModelError } from '../errors.ts'
-import { PLAIN_VALUE_BYTES } from '../limits.ts'
+import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
 import { outlineOf, partsOf } from './json-outline.ts'
 
 /** The rows of one request may be as large as a value, and each of the 1,000 has a wrapper. */

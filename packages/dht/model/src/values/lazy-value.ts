@@ -1,6 +1,6 @@
 // Objects whose `value` stays encoded until somebody reads it: the versions and rows of exports and
 // imports. A megabyte may decode to 200 MB of heap, and a node only passes most of them on.
-import { PLAIN_VALUE_BYTES } from '../limits.ts'
+import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
 import { decodeValue, type EncodedValue, encodeValue, type Value, withinSize } from './value.ts'
 
 export interface WithValue {

@@ -10,7 +10,7 @@
 
 import { decode, Token, Tokenizer, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
-import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
+import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../settings/limits.ts'
 import { CBOR_TAG, timeAt } from './cbor.ts'
 import {
   boxedCollection,

@@ -2,10 +2,10 @@
 // lists the fields in order. Optional fields are preceded by a byte of flags, with a bit for each.
 // The caller's byte is full, so its new fields are tagged ones.
 
-import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS, REPLICAS } from '../limits.ts'
-import { LOGIN } from '../login.ts'
-import type { Mutable } from '../mutable.ts'
-import type { Attempt, Caller } from '../request.ts'
+import type { Mutable } from '@halley/basics'
+import { LOGIN } from '../requests/login.ts'
+import type { Attempt, Caller } from '../requests/request.ts'
+import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS, REPLICAS } from '../settings/limits.ts'
 import { list, PRESENCE, pair, text } from './codecs.ts'
 import { TaggedFields } from './fields.ts'
 import { fromLegacyElapsed, readProofOrLegacyLogin } from './old-caller.ts'

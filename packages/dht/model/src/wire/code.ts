@@ -2,12 +2,12 @@
 // share one string, and its hash is computed only once. The hash is never sent with the source, so
 // it cannot be wrong.
 
-import { sha256 } from '../key.ts'
-import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
-import type { Mutable } from '../mutable.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
+import type { Mutable } from '@halley/basics'
 import { fromLegacyCode } from '../old-data/code.ts'
 import { CODE_FIELDS, type Code } from '../record/code.ts'
+import { sha256 } from '../record/key.ts'
+import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../settings/object-limits.ts'
 import { hex } from './codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'

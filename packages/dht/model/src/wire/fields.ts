@@ -7,8 +7,9 @@
 //
 // A reader keeps a field that it does not know, and writes it again. If that field is required, it
 // refuses the input.
-import { LARGE_RECORD_BYTES } from '../limits.ts'
-import type { Mutable } from '../mutable.ts'
+
+import type { Mutable } from '@halley/basics'
+import { LARGE_RECORD_BYTES } from '../settings/limits.ts'
 import type { Codec } from './codecs.ts'
 import { Reader, WireError } from './reader.ts'
 import { Writer } from './writer.ts'

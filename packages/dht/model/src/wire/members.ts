@@ -1,6 +1,7 @@
 // Wire encoding of the ring's members, for gossip messages and for the membership that a node
 // stores.
 
+import type { Member, Membership } from '../peers/member.ts'
 import {
   MEMBER_ADDRESS_CHARACTERS,
   MEMBER_ADDRESSES,
@@ -10,8 +11,7 @@ import {
   MEMBERS,
   NODE_ID_CHARACTERS,
   RING_PARTITIONS
-} from '../limits.ts'
-import type { Member, Membership } from '../member.ts'
+} from '../settings/limits.ts'
 import {
   type Codec,
   checked,

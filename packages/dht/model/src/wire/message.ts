@@ -1,9 +1,10 @@
 // Wire encoding of messages: the type (1 byte), the id, and then the fields of that type.
 // packages/dht/model/wire.md has a table of them. The frequent types are written here, and the
 // others are declared in rare-messages.ts.
-import { FRAME_BYTES } from '../limits.ts'
-import type { Message } from '../message.ts'
-import type { Mutable } from '../mutable.ts'
+
+import type { Mutable } from '@halley/basics'
+import type { Message } from '../peers/message.ts'
+import { FRAME_BYTES } from '../settings/limits.ts'
 import type { Codec } from './codecs.ts'
 import { readKey, readNode } from './parts.ts'
 import { RARE_MESSAGES } from './rare-messages.ts'

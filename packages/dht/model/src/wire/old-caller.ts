@@ -2,10 +2,11 @@
 // know yet. A login is an empty proof followed by the login, and the retry of a numbered request
 // (../sessions.ts) has 10^14 ms added to its elapsed time. The client in a page that was deployed
 // long ago adds that, too.
-import { PROOF_CHARACTERS } from '../limits.ts'
-import { LOGIN, type Login } from '../login.ts'
-import { parseNumbered } from '../sessions.ts'
-import type { Millis } from '../time.ts'
+
+import type { Millis } from '@halley/basics'
+import { LOGIN, type Login } from '../requests/login.ts'
+import { parseNumbered } from '../requests/sessions.ts'
+import { PROOF_CHARACTERS } from '../settings/limits.ts'
 import type { Reader } from './reader.ts'
 
 export function readProofOrLegacyLogin(

@@ -1,22 +1,29 @@
 // Wire encoding of what a get, a put and a delete have after their key (request.ts). The comment
 // above each write function lists the fields in order. Optional fields are preceded by a byte of
 // flags, with a bit for each. These bytes are full, so new fields are tagged ones.
-import { EXCHANGE_BYTES } from '../http.ts'
-import { INSTANCE_MODES, type InstanceTerms } from '../instance.ts'
-import type { Key } from '../key.ts'
+
+import type { Mutable } from '@halley/basics'
+import type { Message } from '../peers/message.ts'
+import { INSTANCE_MODES, type InstanceTerms } from '../record/instance.ts'
+import type { Key } from '../record/key.ts'
+import type { ObjectRecord } from '../record/record.ts'
+import { ownQuorum } from '../record/siblings.ts'
+import { EXCHANGE_BYTES } from '../requests/http.ts'
+import type {
+  CallRequest,
+  Conditions,
+  DeleteRequest,
+  GetRequest,
+  PutRequest
+} from '../requests/request.ts'
 import {
   CONDITION_CONTEXTS,
   LARGE_RECORD_BYTES,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   VECTOR_COUNTER
-} from '../limits.ts'
-import type { Message } from '../message.ts'
-import type { Mutable } from '../mutable.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import type { ObjectRecord } from '../record/record.ts'
-import { ownQuorum } from '../record/siblings.ts'
-import type { CallRequest, Conditions, DeleteRequest, GetRequest, PutRequest } from '../request.ts'
+} from '../settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../settings/object-limits.ts'
 import { HASH, readSignature } from './code.ts'
 import { readQuorum, readVector, writeQuorum, writeVector } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'

@@ -1,8 +1,14 @@
 // Wire encoding of the parts that records, requests and messages share: keys, dots (the ids of
 // writes), version vectors, quorums, timers and network coordinates.
 
-import type { Coordinate } from '../coordinate.ts'
-import { type Key, parseKey } from '../key.ts'
+import type { Mutable } from '@halley/basics'
+import { fromLegacyTimers } from '../old-data/timers.ts'
+import type { Coordinate } from '../peers/coordinate.ts'
+import { type Key, parseKey } from '../record/key.ts'
+import { parseQuorum, type Quorum } from '../record/quorum.ts'
+import { TIMER_FIELDS, type Timer } from '../record/timer.ts'
+import type { Actor, Dot, VersionVector } from '../record/version.ts'
+import type { NodeId } from '../requests/request.ts'
 import {
   COORDINATE_DIMENSIONS,
   COORDINATE_MS,
@@ -13,13 +19,7 @@ import {
   TIMER_NAME_BYTES,
   TIMERS,
   VECTOR_ENTRIES
-} from '../limits.ts'
-import type { Mutable } from '../mutable.ts'
-import { fromLegacyTimers } from '../old-data/timers.ts'
-import { parseQuorum, type Quorum } from '../quorum.ts'
-import { TIMER_FIELDS, type Timer } from '../record/timer.ts'
-import type { Actor, Dot, VersionVector } from '../record/version.ts'
-import type { NodeId } from '../request.ts'
+} from '../settings/limits.ts'
 import { type Codec, list } from './codecs.ts'
 import { type Reader, WireError } from './reader.ts'
 import { TextCache } from './text-cache.ts'

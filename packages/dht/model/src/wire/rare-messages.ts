@@ -1,7 +1,12 @@
 // Declares the fields of the messages that are off the path of gets and puts: gossip, anti-entropy,
 // leases, watching and the catalog. ../message.ts says what they mean. The frequent messages are
 // written by hand (message.ts), which is faster.
-import { bareKey, type Key, parseKey } from '../key.ts'
+
+import type { Message } from '../peers/message.ts'
+import { CONTENT_DIGEST_BYTES } from '../record/digests.ts'
+import { bareKey, type Key, parseKey } from '../record/key.ts'
+import { isRegion } from '../record/positions.ts'
+import type { ObjectRecord } from '../record/record.ts'
 import {
   COMPARED_REGIONS,
   FRAME_BYTES,
@@ -15,12 +20,8 @@ import {
   REQUEST_ID_CHARACTERS,
   SUM_BYTES,
   VALUE_BYTES
-} from '../limits.ts'
-import type { Message } from '../message.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import { isRegion } from '../positions.ts'
-import { CONTENT_DIGEST_BYTES } from '../record/digests.ts'
-import type { ObjectRecord } from '../record/record.ts'
+} from '../settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../settings/object-limits.ts'
 import { readCapability } from './caller.ts'
 import { HASH } from './code.ts'
 import {

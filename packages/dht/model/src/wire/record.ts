@@ -6,17 +6,7 @@
 // Examples are a version (sibling) whose id (dot) is unknown to the vector, and two siblings with
 // the same dot.
 
-import {
-  INCARNATION_DIGITS,
-  LAST_SECOND,
-  NODE_ID_CHARACTERS,
-  PLAIN_VALUE_BYTES,
-  RECORD_SIBLINGS,
-  VECTOR_COUNTER,
-  VECTOR_ENTRIES
-} from '../limits.ts'
-import type { Mutable } from '../mutable.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
+import type { Mutable } from '@halley/basics'
 import {
   type CausalHistory,
   CONTENT_FIELDS,
@@ -30,6 +20,16 @@ import {
   type EntryTimes,
   type VersionVector
 } from '../record/version.ts'
+import {
+  INCARNATION_DIGITS,
+  LAST_SECOND,
+  NODE_ID_CHARACTERS,
+  PLAIN_VALUE_BYTES,
+  RECORD_SIBLINGS,
+  VECTOR_COUNTER,
+  VECTOR_ENTRIES
+} from '../settings/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../settings/object-limits.ts'
 import { readCode, writeCode } from './code.ts'
 import {
   ACTOR_DIGITS,

@@ -1,7 +1,7 @@
 // Wire encoding of a request with its caller. operations.ts and caller.ts have their fixed fields.
 
-import type { Message } from '../message.ts'
 import { fromLegacyPut } from '../old-data/conditions.ts'
+import type { Message } from '../peers/message.ts'
 import { OWNER_CLAIM, OWNER_KEY } from '../record/ownership.ts'
 import type {
   ClientRequest,
@@ -9,7 +9,7 @@ import type {
   GetRequest,
   InspectRequest,
   PutRequest
-} from '../request.ts'
+} from '../requests/request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
 import { list, oneOf, PRESENCE, text } from './codecs.ts'
 import { type Extensible, TaggedFields } from './fields.ts'

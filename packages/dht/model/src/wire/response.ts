@@ -1,23 +1,13 @@
 // Wire encoding of the responses to clients' requests, as a coordinator sends them to the client's
 // node. The comment above each write function lists the fields in order.
 
-import { defined } from '../defined.ts'
-import type { Failure } from '../failure.ts'
-import {
-  HANDLER_CHARACTERS,
-  HANDLERS,
-  PAYLOAD_BYTES,
-  PLAIN_VALUE_BYTES,
-  READS,
-  RECORD_SIBLINGS,
-  REPLICAS,
-  VALUE_BYTES
-} from '../limits.ts'
-import type { Mutable } from '../mutable.ts'
+import type { Mutable } from '@halley/basics'
+import { defined } from '@halley/basics'
 import { OLD_WARNINGS } from '../old-data/write-warnings.ts'
 import { OWNER_KEY } from '../record/ownership.ts'
 import { TIMER_FAILURES } from '../record/timer.ts'
 import { UPGRADE_FAILURE } from '../record/upgrade-failure.ts'
+import type { Failure } from '../requests/failure.ts'
 import {
   type ClientResponse,
   type GetResponse,
@@ -27,8 +17,18 @@ import {
   type Usage,
   type VersionSummary,
   type WriteResponse
-} from '../response.ts'
-import { STUCK } from '../stuck.ts'
+} from '../requests/response.ts'
+import { STUCK } from '../requests/stuck.ts'
+import {
+  HANDLER_CHARACTERS,
+  HANDLERS,
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  READS,
+  RECORD_SIBLINGS,
+  REPLICAS,
+  VALUE_BYTES
+} from '../settings/limits.ts'
 import { HASH } from './code.ts'
 import {
   bytes,

@@ -1,9 +1,9 @@
 // Damages the bookkeeping of a state, as a hostile peer could. The test and the fuzzer
 // (test/fuzz/crdt.ts) share it.
 import assert from 'node:assert/strict'
+import { createPrng } from '@halley/basics'
 import { withBookkeeping } from '../../src/crdt/stored.ts'
 import {
-  createPrng,
   declarationOfState,
   mergedState,
   splitState,

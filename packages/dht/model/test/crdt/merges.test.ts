@@ -2,8 +2,8 @@
 // restarts and restores. For a longer search: CRDT_SEEDS=5000 node --test FILE
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createPrng, type Prng } from '@halley/basics'
 import type { RecordDeclaration } from '../../src/crdt/declaration.ts'
-import { createPrng, type Prng } from '../../src/index.ts'
 import { modelValue } from './model.ts'
 import { created, merge, plainOf, Replica, type Version } from './replica.ts'
 import { TYPES } from './types.ts'

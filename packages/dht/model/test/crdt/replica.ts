@@ -1,5 +1,6 @@
 // A node that writes and merges one state, and does the same in the model (model.ts).
 import assert from 'node:assert/strict'
+import type { Prng } from '@halley/basics'
 import { recordChanges, type Written, writtenTree } from '../../src/crdt/changes.ts'
 import { encodeTree, openWrite, readHeadOfTree } from '../../src/crdt/codec.ts'
 import {
@@ -14,7 +15,6 @@ import {
   decodeValue,
   encodeValue,
   mergedState,
-  type Prng,
   splitState,
   writtenState
 } from '../../src/index.ts'

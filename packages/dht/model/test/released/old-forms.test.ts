@@ -3,10 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { digestOfRequest } from '../../src/attempt.ts'
-import { sha256 } from '../../src/key.ts'
-import { HANDLERS } from '../../src/limits.ts'
-import type { Message } from '../../src/message.ts'
 import {
   exportedHandlers,
   fromLegacyCode,
@@ -16,10 +12,14 @@ import {
 import { toLegacyRecord } from '../../src/old-data/record.ts'
 import { mayHave } from '../../src/old-data/removed-filter.ts'
 import { fromLegacyTimers, toLegacyTimers } from '../../src/old-data/timers.ts'
+import type { Message } from '../../src/peers/message.ts'
 import type { Code } from '../../src/record/code.ts'
 import { contentDigest, digestOf } from '../../src/record/digests.ts'
+import { sha256 } from '../../src/record/key.ts'
 import type { ObjectRecord, Sibling } from '../../src/record/record.ts'
 import type { Timer } from '../../src/record/timer.ts'
+import { digestOfRequest } from '../../src/requests/attempt.ts'
+import { HANDLERS } from '../../src/settings/limits.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../../src/wire/codec.ts'
 import { record } from '../words.ts'
 

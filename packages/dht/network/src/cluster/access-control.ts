@@ -19,8 +19,10 @@
 // secret, from a datagram or from a connection that was closed as idle. When it dials such a home,
 // it sends its introduction, its greeting and its first frames together, without waiting for an
 // answer. Each end still reads no frame until it has admitted the other.
+
+import { defined } from '@halley/basics'
 import type { OwnRole } from '@halley/membership'
-import { defined, QuorumVote } from '@halley/model'
+import { QuorumVote } from '@halley/membership'
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
 import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'

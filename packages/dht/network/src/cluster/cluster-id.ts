@@ -16,8 +16,8 @@
 //   3. `stored` is replaced and never modified, so a handshake can tell whether its greeting is out
 //      of date.
 import { randomBytes } from 'node:crypto'
+import { defined } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { defined } from '@halley/model'
 import type { NodeId } from '../port.ts'
 import {
   type Greeting,

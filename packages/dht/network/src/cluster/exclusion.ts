@@ -1,13 +1,13 @@
 // Decides whether this node is excluded from its cluster. An excluded node must not coordinate
 // writes, because others would not see them. That is so if the cluster has refused the node, or if
-// most of its peers have another quorum (dht/model/src/quorum-vote.ts).
+// most of its peers have another quorum (dht/membership/src/peers/quorum-vote.ts).
 //
 //   joining ──► refused ──► joined        `joined` is final: once the node has met its cluster,
 //      └──────────────────────▲           a refusal is the other node's problem
 //
 // Invariants: only homes that are admitted and enrolled have a vote. `onExcluded` is called only
 // when the reason changes.
-import type { QuorumSettings, Vote } from '@halley/model'
+import type { QuorumSettings, Vote } from '@halley/membership'
 import type { ClusterClash, NodeId } from '../port.ts'
 import { showQuorum } from './greeting.ts'
 import type { AccessParts } from './parts.ts'

@@ -14,8 +14,9 @@
 //   otherwise                                  refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not match.
-import type { RoleClaim } from '@halley/membership'
-import type { Mutable, QuorumSettings } from '@halley/model'
+
+import type { Mutable } from '@halley/basics'
+import type { QuorumSettings, RoleClaim } from '@halley/membership'
 
 /**
  * Stands for the id of a cluster whose data folders have none. Only a name tells such clusters

@@ -3,7 +3,7 @@
 // One field is kept here: whether the node is exposed, which means that strangers can reach it, at
 // its own addresses or through a peer. Invariant: a node that is exposed stays so until it stops.
 import { randomBytes } from 'node:crypto'
-import { defined } from '@halley/model'
+import { defined } from '@halley/basics'
 import type { ClusterId } from './cluster-id.ts'
 import { type Greeting, NO_CLUSTER_ID } from './greeting.ts'
 import type { AccessParts } from './parts.ts'

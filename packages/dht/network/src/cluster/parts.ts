@@ -1,6 +1,5 @@
 // What access-control.ts gives to all of its parts. Each part extends this by what it alone needs.
-import type { OwnRole } from '@halley/membership'
-import type { QuorumVote } from '@halley/model'
+import type { OwnRole, QuorumVote } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
 import type { NetworkTuning } from '../options.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
@@ -21,7 +20,7 @@ export interface AccessParts {
   /** Whether this node is a home or a visiting node. */
   readonly role: OwnRole
   /**
-   * The peers' vote on N, R and W (dht/model/src/quorum-vote.ts). Undefined if the node has no
+   * The peers' vote on N, R and W (dht/membership/src/peers/quorum-vote.ts). Undefined if the node has no
    * quorum settings.
    */
   readonly vote: QuorumVote | undefined

@@ -2,7 +2,7 @@
 // towards whatever it does not accept: an honest asker then dials. The cheap checks come first, so
 // that a flood takes a bounded share of the CPU.
 import type { KeyObject } from 'node:crypto'
-import { LruMap, type Millis, TokenBucket } from '@halley/model'
+import { LruMap, type Millis, TokenBucket } from '@halley/basics'
 import { sourceOf } from '../shares.ts'
 import { KEY_BYTES, readQuestion, staticKeyOf, staticSecretOf, type Terms } from './noise.ts'
 import {

@@ -10,9 +10,9 @@
 //      The first message to it dials.
 import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
+import { LruMap, memoize } from '@halley/basics'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
-import { LruMap, memoize } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { peerAddressText, withinLimit } from '../addresses.ts'

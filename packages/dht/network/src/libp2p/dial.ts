@@ -1,5 +1,5 @@
 // Dials a peer by its id, and opens streams to it.
-import { memoize } from '@halley/model'
+import { memoize } from '@halley/basics'
 import type { AbortOptions, Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { isUnsupportedProtocol } from '../errors.ts'

@@ -2,7 +2,7 @@
 //
 // A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it
 // into their routing tables. It still answers, so that others can join through it.
-import { defined } from '@halley/model'
+import { defined } from '@halley/basics'
 import { type IdentifyInit, type IdentifyPushInit, identify, identifyPush } from '@libp2p/identify'
 import {
   type Connection,

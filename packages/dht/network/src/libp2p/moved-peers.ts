@@ -1,8 +1,9 @@
 // Finds a peer that has moved. libp2p asks its peer routing only for a peer without addresses, and
 // here addresses do not expire (host.ts). So if a dial by id fails at addresses that libp2p would
 // have forgotten, the peer is looked up and dialled again.
+
+import { LruMap } from '@halley/basics'
 import { wallMs } from '@halley/clock'
-import { LruMap } from '@halley/model'
 import { isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
 import { gainsAddress, storedPeer } from './transient-peers.ts'
 import type { Components } from './types.ts'

@@ -5,7 +5,7 @@
 // when the embedding program gives it a tag, metadata or an address, or dials it for a protocol of
 // its own. When transient peers take too much memory, the oldest that are not connected are
 // deleted.
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import type { Libp2p, Peer, PeerData, PeerId, PeerStore, PeerUpdate } from '@libp2p/interface'
 import { isOwnProtocol } from '../protocol.ts'
 import { parsedPeerId } from './dial.ts'

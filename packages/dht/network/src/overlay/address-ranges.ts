@@ -6,8 +6,8 @@
 // the nodes of an honest range can still be found. A node without a place is only left out of
 // lookups: it can still store objects like any other.
 
+import { CountMap } from '@halley/basics'
 import { sharedPrefixBits } from '@halley/membership'
-import { CountMap } from '@halley/model'
 import { isPrivateIp } from '@libp2p/utils'
 import type { NodeId } from '../port.ts'
 import { ipOf } from '../reach/own-networks.ts'

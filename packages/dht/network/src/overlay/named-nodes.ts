@@ -1,7 +1,7 @@
 // A cache of the addresses of the nodes that responses to Kademlia lookups have named. Most of
 // these nodes are never dialled, and an update of libp2p's peer store costs more than a whole
 // response. So an address enters the store only when its node is dialled.
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CODE_IP4, CODE_IP6, type Multiaddr, multiaddr } from '@multiformats/multiaddr'

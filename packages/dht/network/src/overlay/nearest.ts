@@ -1,7 +1,8 @@
 // The positions of real nodes in the key space. A node's position is the SHA-256 of the multihash
 // in its peer id, as in every kad-dht of libp2p.
+
+import { memoize } from '@halley/basics'
 import { nearestTo, targetOf } from '@halley/membership'
-import { memoize } from '@halley/model'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { NodeId } from '../port.ts'
 

@@ -3,8 +3,9 @@
 // That store drops its oldest strangers when it is full (libp2p/transient-peers.ts), whereas a
 // member of a ring may be offline for days. So these addresses do not expire. Instead the number of
 // nodes is limited.
+
+import { LruMap } from '@halley/basics'
 import type { Roster } from '@halley/membership'
-import { LruMap } from '@halley/model'
 import type { PeerId, PeerStore } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { PEER_ADDRESSES, peerAddresses, withinLimit } from '../addresses.ts'

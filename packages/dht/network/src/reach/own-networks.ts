@@ -3,7 +3,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { BlockList, isIPv6 } from 'node:net'
-import { LruMap } from '@halley/model'
+import { LruMap } from '@halley/basics'
 import { isPrivateIp } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { readInterfaces } from '../machine.ts'

@@ -14,8 +14,9 @@
 //
 // Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and
 // when the machine moves to another network.
+
+import { defined } from '@halley/basics'
 import { every, onDemand, steadyMs } from '@halley/clock'
-import { defined } from '@halley/model'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { webSocketOf, withinLimit, withPeerId } from '../addresses.ts'

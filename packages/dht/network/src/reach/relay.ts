@@ -19,8 +19,8 @@
 // libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit
 // (`applyDefaultLimit: false`), and cannot throttle all connections to one rate.
 
+import { TokenBucket } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { TokenBucket } from '@halley/model'
 import type { Connection, Stream, StreamMessageEvent } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { forwardedError } from '../faults.ts'

@@ -10,7 +10,7 @@
 // The cost of an event is known only when the event is over. So the last event may overdraw the
 // bucket, and the next one waits until the overdraft is paid off. In any time t, at most the
 // bucket's size and its gain in t are spent, plus that last event.
-import { type Millis, type Rate, TokenBucket } from '@halley/model'
+import { type Millis, type Rate, TokenBucket } from '@halley/basics'
 
 /** A bucket and its penalty, as they are stored. A time of 0 means never. */
 export interface BudgetState {

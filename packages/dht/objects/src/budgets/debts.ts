@@ -5,7 +5,7 @@
 //
 //   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk
 //   the disk ──the next start──► `owed` ──► ledgers
-import type { Deadline, Millis } from '@halley/model'
+import type { Deadline, Millis } from '@halley/basics'
 import { type BudgetState, shiftTimes } from './budget.ts'
 import type { Ledger } from './ledger.ts'
 

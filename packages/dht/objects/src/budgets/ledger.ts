@@ -5,7 +5,9 @@
 // that is overdrawn or under a penalty. Names with a debt are kept in a separate LRU map, so nobody
 // can evict them by using many other names. Changed debts are recorded so that they can be stored
 // (debts.ts).
-import { type BudgetSummary, LruMap, type Millis, type Rate } from '@halley/model'
+
+import { LruMap, type Millis, type Rate } from '@halley/basics'
+import type { BudgetSummary } from '@halley/model'
 import { Budget, type BudgetState } from './budget.ts'
 
 /** Capacity of each of the two maps: names without a debt, and names with one. */

@@ -5,7 +5,7 @@
 // of a call is known before it is made. So there are no debts to store, and a restart fills all
 // buckets. The node that runs the object keeps its bucket: if another node becomes the coordinator,
 // the object begins there with a full one.
-import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/model'
+import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/basics'
 
 /**
  * Buckets that are kept. The least recently used one is evicted, and is full when it is needed

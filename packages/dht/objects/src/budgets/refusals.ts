@@ -4,6 +4,8 @@
 // Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The
 // cache lasts for one second only, because another coordinator may have changed the object
 // meanwhile. A change at this node clears it at once.
+
+import { LruMap, type Millis } from '@halley/basics'
 import {
   claimOf,
   type Failure,
@@ -11,8 +13,6 @@ import {
   isBucket,
   isGetOrCall,
   type Key,
-  LruMap,
-  type Millis,
   type NodeId
 } from '@halley/model'
 import type { EventFacts } from '../step.ts'

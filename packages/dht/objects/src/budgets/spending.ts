@@ -15,15 +15,8 @@
 //              ├─────► BUSY: this node's share for handlers
 //              └─────► handler ──charge──► all budgets
 
-import {
-  type BudgetSummary,
-  type BudgetUsage,
-  type Failure,
-  type Key,
-  LruMap,
-  type Millis,
-  type NodeId
-} from '@halley/model'
+import { LruMap, type Millis } from '@halley/basics'
+import type { BudgetSummary, BudgetUsage, Failure, Key, NodeId } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
 import type { ObjectsOptions } from '../options.ts'
 import { Budget } from './budget.ts'

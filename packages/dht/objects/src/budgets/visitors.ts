@@ -4,7 +4,9 @@
 // A visitor's call has the mode `call-existing`. If it would create the instance, it fails, and is
 // sent again as an ordinary call. So this file remembers recent visitors, to recognize the second
 // call too.
-import { type Caller, LruMap, sourceOf, type Visitor } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { type Caller, sourceOf, type Visitor } from '@halley/model'
 import type { TurnRequest } from '../turn-request.ts'
 
 /** How many visitors are remembered. Only the time between those two calls has to be covered. */

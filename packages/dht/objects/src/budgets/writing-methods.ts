@@ -1,7 +1,9 @@
 // Remembers which methods of classes change their instances. Calls of these methods are paid from
 // the budgets of writes, and other calls from those of gets. Otherwise readers could use up what
 // writers need.
-import { decodeBoxed, LruMap, PAYLOAD_BYTES, unlessInvalid } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { decodeBoxed, PAYLOAD_BYTES, unlessInvalid } from '@halley/model'
 import type { TurnRequest } from '../turn-request.ts'
 
 const METHODS = 10_000

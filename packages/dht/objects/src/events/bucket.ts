@@ -1,4 +1,4 @@
-// Decides a put at a bucket of a topic (interfaces/library/src/topics). A bucket belongs to nobody,
+// Decides a put at a bucket of a topic (node/topics/src). A bucket belongs to nobody,
 // and holds only entries that their peers renew. So it departs from the rules for other objects:
 //
 //   - A put that has the bucket's code and pins it creates the bucket if necessary, and then passes

@@ -9,11 +9,12 @@
 //   later deploy upgrades it, or a deletion takes it along.
 // - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is
 //   stored with them before that sibling ticks or goes.
+
+import { defined } from '@halley/basics'
 import {
   type Code,
   type Content,
   type Dot,
-  defined,
   type Edit,
   endedSiblings,
   type Failure,

@@ -19,11 +19,11 @@
 // - The old onMerge never runs, because it may be the handler that the deploy fixes. The new one
 //   runs in the next event, or at once (deploy-merge.ts).
 
+import { defined } from '@halley/basics'
 import {
   type Code,
   type Content,
   DEPLOYER_CLAIMS_BYTES,
-  defined,
   type Edit,
   type Failure,
   isOrdered,

@@ -15,6 +15,7 @@
 //    which the object has not been changed.
 // 3. Of the concurrent versions of one object, a get rewrites at most one, as a put does.
 
+import type { Mutable } from '@halley/basics'
 import {
   areAllBlind,
   type Code,
@@ -26,7 +27,6 @@ import {
   type GetRequest,
   HEDGE_DECLINED,
   LARGE_RECORD_BYTES,
-  type Mutable,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
   RECORD_BYTES,

@@ -1,4 +1,4 @@
-// Decides the events of an instance of a class (dht/model/src/instance.ts). A call runs a method,
+// Decides the events of an instance of a class (dht/model/src/record/instance.ts). A call runs a method,
 // with up to two stages before it:
 //
 //   no instance      ──[put]──────┐
@@ -23,7 +23,6 @@ import {
   type GetOrCall,
   type InstanceTerms,
   isOrdered,
-  isRead,
   JOIN_METHOD,
   parseStub,
   type Sibling,
@@ -35,6 +34,7 @@ import { isCreator } from '../creator.ts'
 import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { hasSideEffects, type Succeeded } from '../invocation.ts'
+import { isRead } from '../read-requests.ts'
 import { contextOnly, type EventFacts, invoke, nextStage, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'

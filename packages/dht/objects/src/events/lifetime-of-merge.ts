@@ -4,9 +4,10 @@
 //   { at } or null   exactly that
 //   a duration       as long as the side that has it, or else that long after the latest write
 //   none             the longest
+
+import { defined } from '@halley/basics'
 import {
   type Content,
-  defined,
   type EncodedValue,
   encodeValue,
   includesDot,

@@ -14,21 +14,20 @@
 // have to make equal ones (lifetime-of-merge.ts). Nor are versions from an export, which have all
 // of this already.
 
+import { defined, type Millis } from '@halley/basics'
+import { unknownName } from '@halley/basics/spelling'
 import {
   areRelated,
   type Content,
-  defined,
   type Edit,
   includesDot,
-  type Millis,
   ModelError,
   parseQuorum,
   type Quorum,
-  REPLICATION_OPTIONS,
   type Sibling,
   type Value
 } from '@halley/model'
-import { unknownName } from '@halley/model/spelling'
+import { REPLICATION_OPTIONS } from '../misspelt-code.ts'
 import type { ObjectsOptions } from '../options.ts'
 import { hasRivals, hasSay } from '../rivals.ts'
 import type { CommitStep, EventFacts, Step } from '../step.ts'

@@ -13,18 +13,18 @@
 // with the outcomes of all runs so far, and returns the next step. put-edits.ts decides which
 // versions a put supersedes, and put-commit.ts builds the new version and the response.
 
+import { defined } from '@halley/basics'
 import {
-  defined,
   type EncodedValue,
   encodeValue,
   type Failure,
   HANDLER_CHARACTERS,
   HANDLERS,
-  misspeltCode,
   type PutRequest,
   type Sibling
 } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import { misspeltCode } from '../misspelt-code.ts'
 import { asCreated, creationRefusal } from '../owners.ts'
 import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
 import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../step.ts'

@@ -1,5 +1,7 @@
 // Reads the property `replication` of a state. own-replication.ts applies it to a write, and
 // lifetime-of-merge.ts to a merge.
+
+import type { Millis } from '@halley/basics'
 import {
   areSameBytes,
   type Content,
@@ -8,7 +10,6 @@ import {
   encodeValue,
   includesBytes,
   isPlainObject,
-  type Millis,
   ModelError,
   PLAIN_VALUE_BYTES,
   parseDuration,

@@ -2,6 +2,7 @@
 // tick (one run of a timer, see tick.ts). Timers are part of the version, so they are replicated,
 // superseded and deleted with it.
 
+import type { Millis } from '@halley/basics'
 import {
   CONNECTIONS_TABLE,
   type Code,
@@ -9,7 +10,6 @@ import {
   type Failure,
   jitterOf,
   type Key,
-  type Millis,
   missedBy,
   parseStub,
   type Sibling,

@@ -7,7 +7,9 @@
 // 2. A handler that ends is charged once. For a put or a delete the charge waits in `turn.unpaid`,
 //    because the object pays only if the request writes. Otherwise its sender pays
 //    (../budgets/senders.ts).
-import { type Failure, type Millis, sentBytes } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Failure, sentBytes } from '@halley/model'
 import { attachedBy } from '../attached.ts'
 import { bytesOf, priceOf } from '../budgets/price.ts'
 import { Refusals } from '../budgets/refusals.ts'

@@ -3,18 +3,19 @@
 //
 // Invariant: an accepted event is both in `turns` and counted in its object's mailbox. A refused
 // event is in neither.
+
+import type { Millis } from '@halley/basics'
 import {
   type Caller,
   type ClassVersion,
   type Failure,
   isOrdered,
-  isRead,
   type Key,
-  type Millis,
   OUT_OF_TURN,
   type PutRequest
 } from '@halley/model'
 import { Visitors } from '../budgets/visitors.ts'
+import { isRead } from '../read-requests.ts'
 import type { Turn } from '../turn.ts'
 import { isBackground, type TurnRequest } from '../turn-request.ts'
 import type { TurnParts } from './parts.ts'

@@ -11,12 +11,13 @@
 // 2. A permission from before a pause of this process is void, because the client may have given up
 //    since.
 // 3. A turn that writes succeeds only when the write is durable.
+
+import type { Mutable } from '@halley/basics'
 import {
   type Commit,
   type Dot,
   type Failure,
   isGetOrCall,
-  type Mutable,
   type ObjectRecord,
   withUnknownOutcome
 } from '@halley/model'

@@ -15,7 +15,9 @@
 // 2. A handler that has seen the unwritten changes of a shared commit makes no network call,
 //    because the call would reveal them.
 // 3. A suspended handler is either resumed or dropped, so the sandbox can free it.
-import { type Failure, isOrdered, type Mutable, type NodeId } from '@halley/model'
+
+import type { Mutable } from '@halley/basics'
+import { type Failure, isOrdered, type NodeId } from '@halley/model'
 import { attachmentsAfter, withoutDroppedAttachments } from '../attached.ts'
 import { Batch } from '../batch.ts'
 import type { Trigger } from '../budgets/spending.ts'

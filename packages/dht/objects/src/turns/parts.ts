@@ -1,7 +1,9 @@
 // What the parts in this folder share. ../objects.ts builds it. Each part does the work of one
 // phase of a turn, which is one execution of an event, and then hands the turn back through
 // `advance`, `fail` or `end`.
-import type { ClientResponse, Failure, Key, Millis, NodeId, TransitMap } from '@halley/model'
+
+import type { Millis, TransitMap } from '@halley/basics'
+import type { ClientResponse, Failure, Key, NodeId } from '@halley/model'
 import type { CacheStamps } from '../cache-stamps.ts'
 import type { Chains } from '../chains.ts'
 import type { ObjectsCounts } from '../counts.ts'

@@ -3,9 +3,10 @@
 //
 // Invariant: deferred actions are emitted only for a turn that has succeeded, and never for a
 // watcher's get or a dry run.
+
+import { defined } from '@halley/basics'
 import {
   type ClientResponse,
-  defined,
   explainStuck,
   type Failure,
   type Key,

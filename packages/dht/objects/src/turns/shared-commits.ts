@@ -16,7 +16,9 @@
 //    the write, or runs again afterwards.
 // 3. A commit that began before a pause of this process is never written, because its clients may
 //    have given up.
-import { type Commit, type Key, type ObjectRecord, TransitMap } from '@halley/model'
+
+import { TransitMap } from '@halley/basics'
+import type { Commit, Key, ObjectRecord } from '@halley/model'
 import { SHARED } from '../mailbox.ts'
 import { isShareable, type Member, mayShare, SharedCommit } from '../shared-commit.ts'
 import type { Answer } from '../step.ts'

@@ -9,16 +9,8 @@
 //
 // This applies only to changes by gets. Such an object is read through its coordinator, so no
 // reader misses the other copies meanwhile.
-import {
-  type Deadline,
-  Deadlines,
-  type Key,
-  LruMap,
-  type Millis,
-  type NodeId,
-  type ObjectRecord,
-  TransitMap
-} from '@halley/model'
+import { type Deadline, Deadlines, LruMap, type Millis, TransitMap } from '@halley/basics'
+import type { Key, NodeId, ObjectRecord } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Parts } from '../parts.ts'
 

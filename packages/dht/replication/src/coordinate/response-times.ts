@@ -1,6 +1,7 @@
 // Tracks the response times of other nodes, to decide when to hedge (ask another node as well) and
 // which replicas to ask first.
-import { LruMap, type Millis, type NodeId } from '@halley/model'
+import { LruMap, type Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 
 /**
  * Answers that the percentile is computed from: those of the last minute on an idle node, of the

@@ -2,7 +2,9 @@
 // are no replicas of the key, such as former homes, and any of them could forge a record that
 // supersedes the object. So such an answer waits until all nearer nodes have answered. It counts
 // only if it passes the test of replica/senders.ts against what those nodes know.
-import { isEmptyRecord, type Millis, merge, type NodeId, type ObjectRecord } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { isEmptyRecord, merge, type NodeId, type ObjectRecord } from '@halley/model'
 import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
 import { judge } from '../replica/senders.ts'
 

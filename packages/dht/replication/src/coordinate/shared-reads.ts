@@ -5,7 +5,9 @@
 // A shared read may have begun just before a write that the watcher was notified of. That is
 // harmless: the watcher sees from the answer's version vector that it lacks the write, and gets the
 // object again. Other requests do not share reads, because a client has to see its own writes.
-import { type Key, LruMap, type Millis, type ReadObject } from '@halley/model'
+
+import { LruMap, type Millis } from '@halley/basics'
+import type { Key, ReadObject } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 
 type Answer = ReplicationEffect & { type: 'reconciled' | 'unread' }

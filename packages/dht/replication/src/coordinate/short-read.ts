@@ -1,11 +1,12 @@
 // The questions and answers of one short read (short-reads.ts). If the read turns out to be
 // unusual, a quorum read takes them over, so that no home is asked twice for the same thing.
+
+import type { Millis } from '@halley/basics'
 import {
   type CausalHistory,
   EMPTY_RECORD,
   type Failure,
   includes,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   sameRecord

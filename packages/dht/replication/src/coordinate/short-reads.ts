@@ -14,13 +14,12 @@
 // 1. A read is decided exactly once.
 // 2. A read succeeds only if R homes that are not full have answered, and none knows a write that
 //    the result lacks.
+
+import { type Deadline, Deadlines, type Millis } from '@halley/basics'
 import {
   type CausalHistory,
-  type Deadline,
-  Deadlines,
   isEmptyRecord,
   type Key,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   ownQuorum

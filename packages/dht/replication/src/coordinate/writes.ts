@@ -9,20 +9,8 @@
 // version carries the time of that read, and tombstones are kept only for the grace time
 // (replica/grace.ts). Nodes without a copy do not accept a version older than that, because the
 // object may have been deleted since.
-import {
-  type Cancel,
-  type Commit,
-  type Deadline,
-  Deadlines,
-  type Dot,
-  earliest,
-  type Failure,
-  type Key,
-  type Millis,
-  type NodeId,
-  type ObjectRecord,
-  type Quorum
-} from '@halley/model'
+import { type Cancel, type Deadline, Deadlines, earliest, type Millis } from '@halley/basics'
+import type { Commit, Dot, Failure, Key, NodeId, ObjectRecord, Quorum } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Parts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'

@@ -19,14 +19,8 @@
 //
 // Keys that cannot be merged now hold up no others. They give up their place in memory to a new
 // key, and their retries come last.
-import {
-  type Cancel,
-  type Deadline,
-  Deadlines,
-  type Key,
-  type Millis,
-  needsMerge
-} from '@halley/model'
+import { type Cancel, type Deadline, Deadlines, type Millis } from '@halley/basics'
+import { type Key, needsMerge } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { BackgroundParts } from '../parts.ts'
 import { jittered } from '../throttle.ts'

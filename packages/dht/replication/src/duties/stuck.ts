@@ -1,4 +1,4 @@
-// Notices the objects that are stuck (model/src/stuck.ts), for their logs, for inspections and for
+// Notices the objects that are stuck (model/src/requests/stuck.ts), for their logs, for inspections and for
 // the node's health. Each replica (home) judges its own copy:
 //
 //   suspected   a copy has siblings that nothing merges, or a merge or a tick has failed
@@ -11,18 +11,22 @@
 // timers are tried again after a restart anyway. Memory is bounded by MAX_KEYS. An object that
 // finds no room is suspected again when its copy is next written or read from the disk, or its
 // event fails.
+
 import {
-  activeSiblings,
   type Cancel,
   type Deadline,
   Deadlines,
+  LruMap,
+  type Millis,
+  TokenBucket
+} from '@halley/basics'
+import {
+  activeSiblings,
   type Failure,
   isBucket,
   isOwned,
   type Key,
-  LruMap,
   liveSiblings,
-  type Millis,
   needsMerge,
   type ObjectRecord,
   STUCK_CODE_CHARACTERS,
@@ -31,7 +35,6 @@ import {
   type Stuck,
   type StuckKind,
   type Timer,
-  TokenBucket,
   whySiblingsStay
 } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'

@@ -1,7 +1,8 @@
 // Paces the review: the pass over the overdue timers that are on the disk but not in memory
 // (timers.ts). There may be a million that cannot run, so a review in which nothing succeeds must
 // be cheap. One in which ticks succeed runs at full speed.
-import type { Millis, TimerEntry } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { TimerEntry } from '@halley/model'
 
 /** From leaving a timer on the disk until the next review. */
 const REVIEW_MS = 60_000

@@ -31,20 +31,23 @@
 // 2. At most `timersAtOnce` alarms are `checking` or `running`. Each of them ends in `#release`.
 // 3. An alarm is only a reminder. The stored copy is read again before a tick, and decides whether
 //    the timer is due.
+
 import {
-  activeSiblings,
   type Cancel,
   CountMap,
-  compareTimerEntries,
-  correctForClockRollback,
   type Deadline,
   Deadlines,
+  earliest,
+  type Millis
+} from '@halley/basics'
+import {
+  activeSiblings,
+  compareTimerEntries,
+  correctForClockRollback,
   type DueTimes,
   dueTimesOf,
-  earliest,
   earliestDue,
   type Key,
-  type Millis,
   type Timer,
   type TimerEntry
 } from '@halley/model'

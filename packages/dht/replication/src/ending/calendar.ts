@@ -4,7 +4,9 @@
 // The key space is divided into 65,536 cells. For each cell the calendar has the earliest time at
 // which one of its copies is due. That takes at most 3 MB, however many keys there are. A copy that
 // changes leaves its former time behind, which only causes a needless look at its cell.
-import { type Bits64, type IndexMark, type Millis, type Region, regionOf } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Bits64, type IndexMark, type Region, regionOf } from '@halley/model'
 import { shrinkDelayMs } from './endings.ts'
 
 const CELL_BITS = 16

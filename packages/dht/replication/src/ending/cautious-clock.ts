@@ -5,7 +5,9 @@
 // wrong clock from a restart or a sleep. So such a leap of its clock does not count, until a peer
 // confirms it or the grace time has passed. A leap that it sees the peers make too may come from a
 // common source, such as their host. That one does not count for the grace time either.
-import { CLOCK_SKEW_MS, type Millis } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { CLOCK_SKEW_MS } from '@halley/model'
 
 /**
  * The wall clock has moved by `ms` more than this node can account for, and has arrived at `to`.

@@ -8,6 +8,8 @@
 // Most values shrink at each node by itself, because that changes no digest. A purge needs the
 // agreement of all homes, or one that has missed the deletion would bring the object back. So does
 // a version that a concurrent renewal could revive (model/src/record/expiry.ts).
+
+import type { Millis } from '@halley/basics'
 import {
   CLOCK_SKEW_MS,
   creationTimeOf,
@@ -15,7 +17,6 @@ import {
   firstExpiry,
   isEmptyRecord,
   type Key,
-  type Millis,
   type ObjectRecord,
   revivableSince,
   type Sibling,

@@ -4,7 +4,8 @@
 //
 // A sweep yields to requests, unless the next one is already due. Otherwise a node that is always
 // busy would fill up with expired values.
-import type { Deadline, IndexEntry, Key, Millis, NodeId } from '@halley/model'
+import type { Deadline, Millis } from '@halley/basics'
+import type { IndexEntry, Key, NodeId } from '@halley/model'
 import type { Listing } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'
 import { bytesOf } from '../repair/queries.ts'

@@ -31,17 +31,8 @@
 // the home gets its own through anti-entropy (repair/exchanges.ts). A coordinator that is not a
 // home and has no room stands in for no home, so its copy is a leftover that the write does not
 // count.
-import {
-  type Deadline,
-  Deadlines,
-  type Failure,
-  type Key,
-  LruMap,
-  type Millis,
-  type NodeId,
-  type ObjectRecord,
-  ownQuorum
-} from '@halley/model'
+import { type Deadline, Deadlines, LruMap, type Millis } from '@halley/basics'
+import { type Failure, type Key, type NodeId, type ObjectRecord, ownQuorum } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
 import { isAgeing, isOld } from '../replica/grace.ts'
 import { type Delivery, Hints, type HomeHints } from './hints.ts'

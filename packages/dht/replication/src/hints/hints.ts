@@ -7,7 +7,9 @@
 //
 // A copy that was refused is set aside, and sent again only after the others. So copies that a home
 // will not take hold up no others.
-import type { Key, Millis, NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Key, NodeId } from '@halley/model'
 import type { ReplicationOptions } from '../options.ts'
 
 /** One attempt to hand a copy over. */

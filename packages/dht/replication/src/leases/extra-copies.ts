@@ -11,6 +11,8 @@
 // Only this node remembers who granted a lease, until it expires. A deletion that this node
 // coordinates reaches those nodes at once. If another node coordinates the deletion, or the list is
 // lost, their copies are dropped when the leases expire.
+
+import { LruMap, type Millis } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
@@ -18,10 +20,8 @@ import {
   contentDigest,
   type Failure,
   type Key,
-  LruMap,
   liveSiblings,
   type Message,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   ownQuorum,

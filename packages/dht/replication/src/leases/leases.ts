@@ -20,13 +20,12 @@
 //
 // A requester does not prove that it acts for the object. So leases are limited in duration, number
 // and bytes, and in number per requester.
+import { CountMap, type Millis } from '@halley/basics'
 import {
-  CountMap,
   type Failure,
   includes,
   type Key,
   liveSiblings,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   siblingBytes

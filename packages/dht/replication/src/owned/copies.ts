@@ -8,14 +8,9 @@
 // A write never merges version vectors, which anybody could forge. Its entries are joined with
 // those of the copy (verifier.ts), and the result replaces the copy. A join may wait for a
 // validator, so each key has one join at a time. Writes that arrive meanwhile share the next.
-import {
-  type Failure,
-  type Key,
-  type NodeId,
-  type ObjectRecord,
-  sameRecord,
-  TransitMap
-} from '@halley/model'
+
+import { TransitMap } from '@halley/basics'
+import { type Failure, type Key, type NodeId, type ObjectRecord, sameRecord } from '@halley/model'
 import type { Change, Writer } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { OwnedRecords } from '../rpc.ts'

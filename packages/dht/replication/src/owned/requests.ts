@@ -9,12 +9,13 @@
 // A key's record is a set of entries, one of which holds the owner's rules on who may write. A join
 // merges such sets: it takes the later rules, and keeps the latest permitted entry of each author
 // and name. A put is idempotent, so it needs neither permission nor a memory of answers.
+
+import { type Millis, TransitMap } from '@halley/basics'
 import {
   type ClientRequest,
   type ClientResponse,
   type Failure,
   type Key,
-  type Millis,
   NO_USAGE,
   type NodeId,
   type ObjectRecord,
@@ -23,7 +24,6 @@ import {
   type ReadScope,
   type SignedEntry,
   sourceOf,
-  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import { quorumUnmet, type Recipient, tooFewNodes } from '../coordinate/quorum-write.ts'

@@ -19,6 +19,8 @@
 // has its signature checked and, if it is a guest's, goes to the owner's validator. The rules are
 // the first, and the first failure ends the work. Results are cached, so a node checks an entry
 // once, however many copies and gets carry it.
+
+import { LruMap, TransitMap } from '@halley/basics'
 import {
   decodeEntries,
   EMPTY_RECORD,
@@ -29,7 +31,6 @@ import {
   hashOfState,
   isOversized,
   type Key,
-  LruMap,
   latestEntries,
   type ObjectRecord,
   ownedRecord,
@@ -41,7 +42,6 @@ import {
   signedKey,
   signedText,
   standingOf,
-  TransitMap,
   VALIDATOR_FAILED
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'

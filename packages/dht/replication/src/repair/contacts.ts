@@ -5,14 +5,9 @@
 // Example: A and B acknowledge a write during a partition, and are switched off for longer than the
 // grace time. The homes on the other side have been up all along, and know nothing of the write.
 // But A and B have not heard from them since before the write, so they keep their copies.
-import {
-  CLOCK_SKEW_MS,
-  LruMap,
-  type Message,
-  type Millis,
-  type NodeId,
-  type Range
-} from '@halley/model'
+
+import { LruMap, type Millis } from '@halley/basics'
+import { CLOCK_SKEW_MS, type Message, type NodeId, type Range } from '@halley/model'
 
 /** A time without any message from a node, by the wall clock. */
 type Silence = readonly [from: Millis, until: Millis]

@@ -8,9 +8,10 @@
 // MAX_FRUITLESS such exchanges in a row, it is backed off exponentially. But the differences may
 // also be copies that one side refuses, and these must not delay the repair of others. So after
 // failed transfers, the peer waits no longer than the cost of the exchange warrants.
+
+import type { Millis } from '@halley/basics'
 import {
   COMPARED_REGIONS,
-  type Millis,
   type NodeId,
   type Range,
   type Region,
@@ -230,7 +231,7 @@ function mergeHalves(regions: readonly Region[]): Region[] {
     before = next
     let region = next
     // An odd region is the upper half of its parent, and the number before it is the lower half
-    // (dht/model/src/positions.ts).
+    // (dht/model/src/record/positions.ts).
     while (region % 2 === 1 && joined.at(-1) === region - 1) {
       joined.pop()
       region = (region - 1) / 2

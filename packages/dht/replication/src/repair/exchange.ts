@@ -16,10 +16,11 @@
 // that fails: the next one finds what still differs. One that stops at its limits leaves its
 // `Rest`, with which the next one begins. Otherwise copies that cannot be transferred would use up
 // the limits every time, and hide all differences behind them.
+
+import { defined } from '@halley/basics'
 import {
   type Bits64,
   compareBits64,
-  defined,
   digestOf,
   inRegion,
   type Key,

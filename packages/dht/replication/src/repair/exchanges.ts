@@ -5,14 +5,14 @@
 //   every exchangeEveryMs, on average      ──► the next one of the queue ──► over ──► …
 //   the ranges changed, a home is back,
 //   or a home has many more copies         ──► urgent ones, in quick succession
+
+import type { Deadline, Millis } from '@halley/basics'
 import {
   compareBits64,
-  type Deadline,
   digestOf,
   includes,
   isEmptyRecord,
   type Key,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   type Ranges,

@@ -6,7 +6,8 @@
 // On a slow link a ping waits behind large messages. So a late answer only makes a stand-in fetch
 // the node's copies. The node does not count as down, which would fail the requests that wait for
 // it.
-import type { Deadline, Millis, NodeId, Ranges } from '@halley/model'
+import type { Deadline, Millis } from '@halley/basics'
+import type { NodeId, Ranges } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { type HomeRanges, quickly } from './home-ranges.ts'
 

@@ -9,15 +9,11 @@
 //                 homes of each
 //   gapsBetween   the rest of the key space: copies there are leftovers, to be garbage-collected
 //                 (leftovers.ts)
+import { type Cancel, type Deadline, Deadlines, earliest, type Millis } from '@halley/basics'
 import {
-  type Cancel,
-  type Deadline,
-  Deadlines,
-  earliest,
   firstWord,
   inRegion,
   type Key,
-  type Millis,
   type Neighbour,
   type NodeId,
   positionOf,

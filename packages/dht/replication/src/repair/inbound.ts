@@ -6,7 +6,9 @@
 // The former home asks what this node knows of a key before it sends the copy. So this node can
 // choose, and takes whichever transfer has begun first. The question is no promise, so an exchange
 // only postpones such a key, and fetches it at its end if it has not come.
-import { type Failure, type Key, LruMap } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import type { Failure, Key } from '@halley/model'
 
 /** Enough for the keys that an exchange has listed, but not yet fetched. */
 const EXPECTED_KEYS = 8_192

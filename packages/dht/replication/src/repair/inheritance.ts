@@ -19,22 +19,21 @@
 // To judge a claim, the receiver must therefore know which neighbours are newer than the teller.
 // Nodes that join together cannot see that of each other. So a newcomer that receives a claim tells
 // its neighbours that it is new.
+
+import { type Deadline, LruMap, type Millis } from '@halley/basics'
+import type { Tenures } from '@halley/membership'
 import {
   ARRIVAL_MS,
   CLAIM_MS,
-  type Deadline,
   type Failure,
   type Key,
-  LruMap,
   type Message,
-  type Millis,
   mayExport,
   type NodeId,
   type PeerRules,
   positionOf,
   type Range,
   REGION_BITS,
-  type Tenures,
   TRANSITION_MS
 } from '@halley/model'
 import type { Standings } from '../preference-lists.ts'

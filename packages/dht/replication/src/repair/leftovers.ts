@@ -19,12 +19,12 @@
 //
 // A node that leaves the overlay (`isVisitor`) cannot wait for any of that. All its copies are
 // leftovers, and go to the nearest nodes that are up.
+
+import type { Deadline, Millis } from '@halley/basics'
 import {
   COMPARED_REGIONS,
-  type Deadline,
   isEmptyRecord,
   type Key,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   ownQuorum,

@@ -5,16 +5,15 @@
 // A node is away while it does not run, and while it hears from no other node. `Absence` detects
 // that the node was away. Its copies are then "in doubt", and `Quarantine` checks each of them with
 // the key's other replicas (homes) before it is used.
+
+import { type Deadline, LruMap, type Millis } from '@halley/basics'
 import {
   clientTimeOf,
-  type Deadline,
   endOfLife,
   type Failure,
   isEmptyRecord,
   isOwned,
   type Key,
-  LruMap,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   ownQuorum

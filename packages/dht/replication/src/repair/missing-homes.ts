@@ -1,15 +1,9 @@
 // Says why a node refuses keys: which homes it waits for, until when, and what ends the wait.
 // outages.ts decides that. The coordinator of a read may never have met those homes, so the facts
 // travel in the replica's answer.
-import {
-  type Failure,
-  type Millis,
-  type NodeId,
-  REPLICAS,
-  showDuration,
-  someOf,
-  TTL_MS
-} from '@halley/model'
+
+import { type Millis, someOf } from '@halley/basics'
+import { type Failure, type NodeId, REPLICAS, showDuration, TTL_MS } from '@halley/model'
 
 export interface MissingHomes {
   readonly count: number

@@ -26,14 +26,12 @@
 // 1. No doubt lasts longer than `outageMs` from the start of its view.
 // 2. Only this node's operator, or a node that may bypass handlers anyway, can declare all missing
 //    homes lost.
+import { type Deadline, earliest, type Millis } from '@halley/basics'
 import {
-  type Deadline,
-  earliest,
   type Failure,
   type Key,
   MEETING_MS,
   type Message,
-  type Millis,
   mayExport,
   type Neighbour,
   type NodeId,

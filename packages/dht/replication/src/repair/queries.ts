@@ -1,12 +1,13 @@
 // The three questions that repair asks other nodes about their copies. replica/serving.ts answers
 // them. Each `done` gets undefined if the node refuses the question, or does not answer in time.
+
+import type { Millis } from '@halley/basics'
 import {
   type Bits64,
   type CausalHistory,
   type Key,
   LISTED_KEYS,
   type Message,
-  type Millis,
   type NodeId,
   unpackBits64
 } from '@halley/model'

@@ -5,7 +5,8 @@
 // The copies are read one at a time, spread evenly over `checkEveryMs`, and later while there are
 // many requests. The scrub goes round the key space cell by cell. It begins at a random cell, so a
 // node that is often restarted still reads all of its copies.
-import { type Deadline, type Key, type Millis, regionOf } from '@halley/model'
+import type { Deadline, Millis } from '@halley/basics'
+import { type Key, regionOf } from '@halley/model'
 import type { Listing } from '../effects.ts'
 import type { BackgroundParts } from '../parts.ts'
 

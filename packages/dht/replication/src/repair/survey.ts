@@ -17,13 +17,14 @@
 //
 // Only the writes of clients count, because a node that is cut off may go on ticking
 // (model/src/record/lineage.ts).
+
+import type { Millis } from '@halley/basics'
 import {
   clientTimeOf,
   covers,
   type Dot,
   includesDot,
   type Key,
-  type Millis,
   type NodeId,
   namesOf,
   type ObjectRecord,

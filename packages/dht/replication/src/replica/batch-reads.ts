@@ -2,14 +2,9 @@
 //
 // A batch is only a shortcut. It has an empty record for each copy that it does not deliver,
 // whatever the reason. The caller then reads that copy alone, and learns the reason.
-import {
-  EMPTY_RECORD,
-  type Key,
-  type NodeId,
-  type ObjectRecord,
-  READ_MANY_LEVEL,
-  siblingBytes
-} from '@halley/model'
+
+import { READ_MANY_LEVEL } from '@halley/membership'
+import { EMPTY_RECORD, type Key, type NodeId, type ObjectRecord, siblingBytes } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import type { Reader } from './copy.ts'
 import type { Replica } from './replica.ts'

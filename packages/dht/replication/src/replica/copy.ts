@@ -1,6 +1,8 @@
 // The types of replica.ts, which reads and writes this node's own data: a copy of an object, a
 // change to it, and the disk write (a store) that makes changes durable. A record holds an object's
 // versions, and a dot is the id of one version.
+
+import type { Millis } from '@halley/basics'
 import {
   type Dot,
   type Edit,
@@ -9,7 +11,6 @@ import {
   type IndexMark,
   isOwned,
   type Key,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   type OwnerBytes

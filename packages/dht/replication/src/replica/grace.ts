@@ -5,7 +5,9 @@
 // any more, which is after `graceMs`. This file has the tests that follow from that: whether a
 // record may be purged, and whether a record is so old that a tombstone for it may already have
 // been purged.
-import { endOfLife, isOwnedRecord, type Millis, type ObjectRecord } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { endOfLife, isOwnedRecord, type ObjectRecord } from '@halley/model'
 
 /**
  * Returns the test for whether a record may be purged: its last version was deleted, or expired,

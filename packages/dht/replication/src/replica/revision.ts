@@ -6,13 +6,14 @@
 // new dots would look old to every copy that still has the entry, and its writes would be silently
 // lost. So the copy then begins a new generation (an epoch), in which it writes as another actor
 // (see model/record/version.ts).
+
+import type { Millis } from '@halley/basics'
 import {
   type Actor,
   actorOf,
   applyEdits,
   type Dot,
   isEmptyRecord,
-  type Millis,
   merge,
   type ObjectRecord,
   prune,

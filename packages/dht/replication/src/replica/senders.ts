@@ -17,7 +17,7 @@
 //
 // The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the
 // sender has had a copy. But the record is "late" if the sender has not been one of its replicas
-// lately (model/src/tenures.ts).
+// lately (membership/src/peers/tenures.ts).
 //
 // Only methods may create an instance of a class. So a node that is far from the key, and was not
 // its replica lately, cannot bring in a new one.
@@ -27,15 +27,15 @@
 // again out of the homes' reach has a new incarnation, and so looks forged. Such a record is
 // refused as late too, if its sender could add a rival anyway. Only an object that its owner has
 // put again names the former incarnation too.
+
+import { LruMap, type Millis } from '@halley/basics'
 import {
   CLOCK_SKEW_MS,
   EMPTY_RECORD,
   type Failure,
   isOwned,
   type Key,
-  LruMap,
   liveSiblings,
-  type Millis,
   mayExport,
   merge,
   mergeToFit,

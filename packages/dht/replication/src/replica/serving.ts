@@ -6,6 +6,8 @@
 // be merged. `handoff` keeps the copies for homes that are down. `leases` grants extra copies:
 // those that an object's handlers have chosen this node for. `trees` are the hash trees of
 // anti-entropy.
+
+import type { Millis } from '@halley/basics'
 import {
   contentDigest,
   type Failure,
@@ -13,7 +15,6 @@ import {
   type Key,
   LISTED_KEYS,
   type Message,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   packBits64,

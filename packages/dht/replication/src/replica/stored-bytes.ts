@@ -7,11 +7,11 @@
 // limits, and one full home should not cost an object a copy. Without a secret the limits hold for
 // copies too, and each peer gets a share: it may add bytes until it has added four times what is
 // still free. A change that makes a copy smaller, or leaves its size as it is, always goes through.
+
+import { CountMap, LruMap } from '@halley/basics'
 import {
   bytesByOwner,
-  CountMap,
   type Failure,
-  LruMap,
   merge,
   NO_OWNER,
   type NodeId,

@@ -10,6 +10,8 @@
 // whether the scan has reached it. So the first store of a key during the scan decides: if the scan
 // has not reached the key yet, the old copy is counted at once. In either case the scan skips that
 // key.
+
+import type { Millis } from '@halley/basics'
 import {
   type Bits64,
   bytesByOwner,
@@ -21,7 +23,6 @@ import {
   type IndexMark,
   isEmptyRecord,
   type Key,
-  type Millis,
   needsMerge,
   type ObjectRecord,
   type OwnerBytes,

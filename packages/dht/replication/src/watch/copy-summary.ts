@@ -1,11 +1,12 @@
 // Decides whether a watcher (a client that follows an object's changes) is out of date. It compares
 // two summaries of the object's versions: what a node reports about its copy (`CopySummary`), and
 // what the watcher has been sent so far (`SeenVersions`).
+
+import type { Millis } from '@halley/basics'
 import {
   activeSiblings,
   type CopySummary,
   descends,
-  type Millis,
   type ObjectRecord,
   type VersionVector,
   visibleSiblings

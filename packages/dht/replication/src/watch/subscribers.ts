@@ -13,11 +13,12 @@
 // from the node that has the most, so no node can keep the others out. If that node is the
 // subscriber itself, it gets an answer but no subscription, and learns of changes when it asks
 // again.
+
+import type { Millis } from '@halley/basics'
 import {
   type Key,
   type Message,
   type MessageId,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   type PeerRules,

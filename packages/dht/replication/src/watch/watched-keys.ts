@@ -17,17 +17,14 @@
 // With many keys, routine renewals are rare. So whatever may have cost a subscription or a notice
 // makes the affected keys due: a restart, a broken channel, a pause, or a renewal that has failed.
 // Due keys wait in a queue, which moves as fast as the homes answer.
+import { type Cancel, type Deadline, Deadlines, type Millis } from '@halley/basics'
 import {
-  type Cancel,
   type CopySummary,
-  type Deadline,
-  Deadlines,
   descends,
   EMPTY_VECTOR,
   join,
   type Key,
   type Message,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   ownQuorum

@@ -24,7 +24,9 @@
 // When the limit is reached, an origin (the node that a request comes from) that has less than an
 // equal share is still admitted. So the origins that have more make room for it: they are refused
 // until the total is below the limit again.
-import { type ClientResponse, CountMap, type Failure, type Millis, TransitMap } from '@halley/model'
+
+import { CountMap, type Millis, TransitMap } from '@halley/basics'
+import type { ClientResponse, Failure } from '@halley/model'
 
 export const ADMISSION_DEFAULTS = {
   /** The highest limit of requests in flight, however fast they are. */

@@ -27,20 +27,19 @@
 // 2. A turn that has called another node, or may have stored its write at one, never declines. The
 //    next coordinator would repeat that effect.
 // 3. A turn's lock and its place in the admission limit are released before it is answered.
+
+import { Counts, LruMap, type Millis, TransitMap } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  Counts,
   conditionsOf,
   type Failure,
   HEDGE_DECLINED,
   isGetOrCall,
   type Key,
-  LruMap,
   type Message,
   type MessageId,
-  type Millis,
   mayExport,
   mayTakeEffect,
   type NodeId,
@@ -49,7 +48,6 @@ import {
   type Quorum,
   type ReadObject,
   raisedQuorum,
-  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import type { ObjectsEffect, ObjectsOptions } from '@halley/objects'

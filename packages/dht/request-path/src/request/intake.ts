@@ -6,21 +6,20 @@
 //                └─────────────────┴────────────────────┤                  └──► client
 //                                                       └──► refused at once
 //
-// A request for an ordered object goes to interfaces/cores/src/ordered.ts instead of origin.ts.
+// A request for an ordered object goes to node/node/src/cores/ordered.ts instead of origin.ts.
 //
 // The proof is a user's signature of the request. Admission limits the requests in flight. A later
 // reply is long polling: if a get with a `capability` has an empty response, its client waits until
 // the object replies in a later event (replies.ts).
+
+import { Counts, type Millis, TransitMap } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  Counts,
   type Failure,
   type Key,
-  type Millis,
-  sourceOf,
-  TransitMap
+  sourceOf
 } from '@halley/model'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
 import type { Parts } from '../parts.ts'

@@ -2,7 +2,9 @@
 // effects. plan.ts uses it to choose how to route a request (its way). A trait only saves a wasted
 // attempt or a round trip: if it is wrong or has been evicted, the request is slower, and its
 // result is the same.
-import { type ClientRequest, isGetOrCall, type Key, LruMap } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { type ClientRequest, isGetOrCall, type Key } from '@halley/model'
 
 /** A bit for each trait. */
 const TRAITS = {

@@ -15,18 +15,20 @@
 import {
   type Deadline,
   Deadlines,
-  type Failure,
-  type Key,
   LruMap,
-  type Message,
-  type MessageId,
   type Millis,
-  mayExport,
-  type NodeId,
-  type PeerRules,
   type Rate,
   TokenBucket,
   TransitMap
+} from '@halley/basics'
+import {
+  type Failure,
+  type Key,
+  type Message,
+  type MessageId,
+  mayExport,
+  type NodeId,
+  type PeerRules
 } from '@halley/model'
 import { isAmongFirst, type Replication, type ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'

@@ -21,19 +21,17 @@
 // 2. Only the node that was asked last can answer the request, or get permission to write
 //    (permission.ts).
 // 3. At most one coordinator has that permission, and no other is asked while it does.
+
+import { type Deadline, Deadlines, type Millis, TransitMap } from '@halley/basics'
 import {
   type Caller,
   type CausalHistory,
   type ClientRequest,
   type ClientResponse,
-  type Deadline,
-  Deadlines,
   type Failure,
   type GetRequest,
-  type Millis,
   type NodeId,
   type Quorum,
-  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import { effectOf } from '@halley/model/retries'

@@ -9,12 +9,14 @@
 //               iat      when it was signed, in seconds since 1970
 //               jti      id of the request, the same for its retries (receipts.ts)
 //               aud      names of the cluster that it is for, as GET /v1/hello gives them
-//                        (interfaces/library/src/auth/audience.ts). Default: any cluster
+//                        (node/node/src/auth/audience.ts). Default: any cluster
 //               nbf, exp optional: they shorten the time for which the proof is valid
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
 //               unnamed        optional: those of n, r and w that a signing node has filled in from
 //                              its defaults
+
+import { LruMap, type Millis } from '@halley/basics'
 import {
   bareKey,
   type Caller,
@@ -30,8 +32,6 @@ import {
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
   isWeakKey,
-  LruMap,
-  type Millis,
   type OwnerClaim,
   ownerText,
   type PeerRules,

@@ -33,6 +33,8 @@
 //
 // A `turn` is this node's number for one attempt. `attempt.elapsedMs` is 0 for a first attempt,
 // positive for a retry, and absent if the client does not say.
+
+import { Counts, type Millis, TransitMap } from '@halley/basics'
 import {
   type Actor,
   type Attempt,
@@ -41,7 +43,6 @@ import {
   CLOCK_SKEW_MS,
   type ClientRequest,
   type ClientResponse,
-  Counts,
   descends,
   digestOfRequest,
   FAILURES,
@@ -53,7 +54,6 @@ import {
   isGetOrCall,
   isReceipt,
   isTemporary,
-  type Millis,
   mayTakeEffect,
   type NodeId,
   nameOfPredecessor,
@@ -66,7 +66,6 @@ import {
   type ReadObject,
   sha256,
   sourceOf,
-  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import { effectOf } from '@halley/model/retries'

@@ -3,12 +3,13 @@
 //
 // When the memory is full, the sources (client addresses) that use most of it lose their oldest
 // answers. So a client that floods the node evicts its own answers, and not those of others.
+
+import type { Millis } from '@halley/basics'
 import {
   type ClientResponse,
   decodeMessage,
   encodeMessage,
   type Message,
-  type Millis,
   REMEMBERED_MS
 } from '@halley/model'
 

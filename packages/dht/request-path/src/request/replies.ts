@@ -13,22 +13,25 @@
 // Replicas may use a capability several times, or forge one. This node's own table decides: each
 // capability is accepted once, for the object that it was made for, from a node that is responsible
 // for that object.
+
 import {
-  awaitsLateReply,
   type Cancel,
-  type ClientRequest,
-  type ClientResponse,
   type Counts,
   type Deadline,
   Deadlines,
+  LruMap,
+  type Millis
+} from '@halley/basics'
+import {
+  awaitsLateReply,
+  type ClientRequest,
+  type ClientResponse,
   type EncodedValue,
   type Failure,
   isOrdered,
   issuerOf,
   type Key,
-  LruMap,
   type Message,
-  type Millis,
   type NodeId,
   Quota,
   type Reply,

@@ -5,7 +5,7 @@
 // to the database, new changes go into the newer one. It is harmless that the database already has
 // a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
-import { SortedMap } from '@halley/model'
+import { SortedMap } from '@halley/basics'
 import { type Engine, type Span, spanAsText, spanBeyond } from '../engine.ts'
 import { borrowBytes, toText } from '../keys.ts'
 import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'

@@ -11,6 +11,8 @@
 //   an answer ──► form, signatures, rules ──► not behind what was seen? ──► decrypt ──► the result
 //                      └──► SIGNATURE_INVALID      └──► read every home, once
 //                                                       └──► STEPPED_BACK, or for guests `missing`
+
+import type { OptionNames } from '@halley/basics/spelling'
 import { wallMs } from '@halley/clock'
 import {
   bytesOfEntry,
@@ -31,7 +33,6 @@ import {
   slotOf,
   standingOf
 } from '@halley/model/entries'
-import type { OptionNames } from '@halley/model/spelling'
 import { HalleyError, inDoubt } from '../errors.ts'
 import { checkKey } from '../limits.ts'
 import { parseForeign } from '../link.ts'

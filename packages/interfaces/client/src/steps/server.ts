@@ -6,8 +6,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { inspect } from 'node:util'
+import { unknownOption } from '@halley/basics/spelling'
 import { wallMs } from '@halley/clock'
-import { unknownOption } from '@halley/model/spelling'
 import { BODY_BYTES, pack, type StepAnswer, type StepCall, unpack } from './protocol.ts'
 
 export interface ServeStepsOptions {

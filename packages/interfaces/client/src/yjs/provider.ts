@@ -6,10 +6,10 @@
 // other sends local updates, one call at a time, and keeps each until it is stored (unsent.ts). No
 // failure ends a loop: it pauses, and tries again.
 
+import { type Failed, recoveryOf, recoveryPauseMs } from '@halley/aso/recovery'
 import type { RoomHandle } from '@halley/aso/room'
+import { unknownOption } from '@halley/basics/spelling'
 import { retry } from '@halley/clock'
-import { type Failed, recoveryOf, recoveryPauseMs } from '@halley/model/recovery'
-import { unknownOption } from '@halley/model/spelling'
 import { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import type { Client } from '../client.ts'

@@ -8,8 +8,12 @@ import { createNode } from 'halley'
 import { createElement } from 'react'
 import { createRoot } from 'react-dom/client'
 import { classCode } from '../../../../../test/support/class-code.ts'
+import {
+  IdentityProvider,
+  ISSUER,
+  inSeconds
+} from '../../../../../test/support/identity-provider.ts'
 import { eventually, LIMIT_MS, until } from '../../../../../test/support/wait.ts'
-import { IdentityProvider, ISSUER, inSeconds } from '../../../library/test/identity-provider.ts'
 import { type ClientOptions, createClient } from '../../src/index.ts'
 import { useRoom, useUser, useWatch } from '../../src/react/index.ts'
 import { startProxy } from '../proxy.ts'

@@ -10,10 +10,14 @@ import { sessionOf } from '@halley/class-model'
 import { type Gateway, startGateway } from '@halley/gateway'
 import { encodeValue, type Value } from '@halley/model'
 import * as fc from 'fast-check'
+import {
+  IdentityProvider,
+  ISSUER,
+  inSeconds
+} from '../../../../../test/support/identity-provider.ts'
+import { Nodes } from '../../../../../test/support/ordered-nodes.ts'
 import { eventually, LIMIT_MS, until } from '../../../../../test/support/wait.ts'
 import { ask, bearer, fileOf, opened } from '../../../gateway/test/served.ts'
-import { IdentityProvider, ISSUER, inSeconds } from '../../../library/test/identity-provider.ts'
-import { Nodes } from '../../../library/test/ordered-nodes.ts'
 import {
   type ClientOptions,
   createClient,

@@ -1,7 +1,7 @@
 // Dropping the history of map keys, against replicas of Yjs that keep all of it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import * as Y from 'yjs'
 import { applyStored, copyValues, reinstate, shortenHistories } from '../../src/yjs/overwritten.ts'
 import { checkContent } from '../../src/yjs/stored.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { createTestNetwork } from '@halley/testing'
 import * as Y from 'yjs'
 import { codeWithPackages } from '../../../../../test/support/class-code.ts'

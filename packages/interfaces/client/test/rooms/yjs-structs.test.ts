@@ -1,7 +1,7 @@
 // The reader that cuts a Yjs update into smaller ones, against Yjs's own decoder.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import * as Y from 'yjs'
 import { cut, PART_BYTES } from '../../src/yjs/protocol.ts'
 import { type Cursor, UpdateReader, UpdateWriter } from '../../src/yjs/structs.ts'

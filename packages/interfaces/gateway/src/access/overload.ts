@@ -1,4 +1,4 @@
-// Passes the requests for objects through the node's queue (dht/model/src/request-queue.ts), which
+// Passes the requests for objects through the node's queue (interfaces/gateway/src/access/request-queue.ts), which
 // holds them back or refuses them while the node is short of CPU. Health checks, metrics and
 // operators' requests bypass it, and so do watches and joins of rooms.
 //
@@ -8,13 +8,14 @@
 
 import type { LoadMeter } from '@halley/clock'
 import { KernelQueue, steadyMs } from '@halley/clock'
-import { RequestQueue, sourceOf } from '@halley/model'
+import { sourceOf } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import type { ConnectionCounts } from '../connections/connections.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import type { MetricTable } from '../monitoring/metrics.ts'
 import { needOf } from '../routes/description.ts'
+import { RequestQueue } from './request-queue.ts'
 
 /** A node is behind if work has waited this long. */
 const BEHIND_MS = 250

@@ -6,8 +6,9 @@
 // logged once, and remains a warning until it is fixed.
 
 import { stat } from 'node:fs/promises'
+import type { Mutable } from '@halley/basics'
 import { readWhole } from '@halley/clock/files'
-import { decodeText, type Mutable, NOT_UTF8 } from '@halley/model'
+import { decodeText, NOT_UTF8 } from '@halley/model'
 import { GatewayError } from '../errors/errors.ts'
 
 export interface Reloaded<T> {

@@ -4,8 +4,10 @@
 //
 // Each connection has its own rate. The visitors at one address also share a rate, which is much
 // higher, so that one of them cannot use it up.
+
+import { LruMap, type Rate, TokenBucket } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { LruMap, type Rate, type Source, TokenBucket } from '@halley/model'
+import type { Source } from '@halley/model'
 import { HalleyError } from 'halley'
 import { GatewayError } from '../errors/errors.ts'
 

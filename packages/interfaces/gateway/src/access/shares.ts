@@ -17,7 +17,8 @@
 //
 // One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help
 // nobody.
-import { LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
+import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/basics'
+import type { Visitor } from '@halley/model'
 
 /** A request above this price is heavy. */
 export const HEAVY_MS = 4

@@ -10,17 +10,9 @@
 // every client is reported to `seen`: as undefined if it is not a visitor.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
+import { CountMap, LruMap, type Millis } from '@halley/basics'
 import { activeMs, steadyMs } from '@halley/clock'
-import {
-  CountMap,
-  LruMap,
-  METHOD_RUNS,
-  type MethodRun,
-  type Millis,
-  sha256,
-  sourceOf,
-  type Visitor
-} from '@halley/model'
+import { METHOD_RUNS, type MethodRun, sha256, sourceOf, type Visitor } from '@halley/model'
 import { type CallResult, HalleyError } from 'halley'
 import type { Answer, Call, State } from '../call.ts'
 import type { MetricTable } from '../monitoring/metrics.ts'

@@ -12,20 +12,20 @@
 // Unknown parameters and properties are refused, not ignored. Otherwise a typo such as
 // `{"vlaue": 1}` would store an empty object.
 
+import type { Mutable } from '@halley/basics'
+import { nearestName } from '@halley/basics/spelling'
 import {
   boxedFromJson,
   decodeContext,
   isPlainObject,
   KEY_BYTES,
   ModelError,
-  type Mutable,
   orderedKey,
   parseJsonText,
   parseKey,
   unlessInvalid,
   type Value
 } from '@halley/model'
-import { nearestName } from '@halley/model/spelling'
 import type {
   DeleteOptions,
   DeployOptions,

@@ -1,7 +1,8 @@
 // Reads the Idempotency-Key header and the time since a request's first attempt. With them, a node
 // recognizes a retry and does not carry it out twice
 // (packages/dht/request-path/src/request/receipts.ts).
-import { LruMap, ModelError, sha256 } from '@halley/model'
+import { LruMap } from '@halley/basics'
+import { ModelError, sha256 } from '@halley/model'
 import type { GetOptions } from 'halley'
 import type { Call } from '../call.ts'
 

@@ -1,7 +1,7 @@
 // Refuses the query parameters and the `Halley-` headers that the API does not have, before a route
 // runs. A route reads only what it knows, so it would ignore `?dryRun=true` or a misspelt
 // `Halley-Pin`.
-import { nearestName } from '@halley/model/spelling'
+import { nearestName } from '@halley/basics/spelling'
 import type { Call, Route } from '../call.ts'
 import { invalid, readQuery } from './read-request.ts'
 

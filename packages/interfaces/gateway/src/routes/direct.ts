@@ -1,11 +1,12 @@
 // Recognizes the usual requests for an always-writable object: a get without options, and a put of
 // only a value. Their routes (objects.ts) hand them straight to the node's driver, so the options
 // of the library need not be built and checked. The answers are the same.
+
+import type { Mutable } from '@halley/basics'
 import {
   boxedFromJson,
   encodeValue,
   type Key,
-  type Mutable,
   PLAIN_VALUE_BYTES,
   type PutRequest,
   unlessInvalid

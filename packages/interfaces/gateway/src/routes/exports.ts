@@ -1,6 +1,7 @@
 // The routes that export and import all objects of a network, and that copy one node's database.
 // They bypass handlers, which may hide or protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
+import type { CopyStreams } from '@halley/backups/copy-stream'
 import {
   CodedError,
   encodedToJson,
@@ -13,7 +14,6 @@ import {
   withLazyValue
 } from '@halley/model'
 import type { ExportedObject, ExportedRows, ExportedVersion, ExportPage, HalleyNode } from 'halley'
-import type { CopyStreams } from 'halley/copy-stream'
 import { exportLine } from 'halley/internal'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'

@@ -1,9 +1,10 @@
 // The routes that call and watch the methods of a class. They are open to visitors: clients with
 // the scope `call`, who may all have the same token because it is part of a web page.
+
+import type { Mutable } from '@halley/basics'
 import {
   boxedFromJson,
   HTTP_METHOD,
-  type Mutable,
   PAYLOAD_BYTES,
   sha256,
   type Value,
@@ -157,7 +158,7 @@ export function runRights(call: Call, method: string): { readonly authorizeRun?:
     : { authorizeRun: () => call.requireRight(method === 'status' ? 'read' : 'write') }
 }
 
-/** Tells the client that it may number its calls of this class (dht/model/src/sessions.ts). */
+/** Tells the client that it may number its calls of this class (dht/model/src/requests/sessions.ts). */
 const SESSIONS = { 'halley-sessions': '1' }
 
 async function callMethod(classes: Classes, call: Call): Promise<Answer> {

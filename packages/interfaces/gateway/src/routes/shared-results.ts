@@ -3,12 +3,13 @@
 //
 // Sharing cannot show a watcher what it may not see. The node decides which bytes each watcher
 // gets, and all that is shared here is a function of those bytes alone.
+
+import { LruMap } from '@halley/basics'
 import {
   DECODER,
   decodeResult,
   type EncodedValue,
   encodedToJson,
-  LruMap,
   outlineOf,
   PLAIN_VALUE_BYTES,
   type ResultDecoder,

@@ -1,7 +1,8 @@
 // Turns the journal of a run into its timeline. The journal has an entry for each input, and a step
 // begins in one entry and ends in another. The timeline has one item for each step, with its
 // duration and the beginning of its outcome, which is what a person wants to read.
-import { defined, type ResponseHead, toPlainJson, type Value } from '@halley/model'
+import { defined } from '@halley/basics'
+import { type ResponseHead, toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
 
 /** `aborted`: the run has stopped waiting for the step. */

@@ -2,11 +2,11 @@
 // failed for good. Each Raft group keeps the failed sends of its objects, as "dead letters"
 // (ordered/order/src/outbox/dead-letters.ts).
 
-import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/cores'
+import type { Ask } from '@halley/backups'
+import { exportedSend, isSendId } from '@halley/backups'
 import { checked, invalidRequest, refuseUnknown } from '@halley/local-client'
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
-import type { Ask } from '../backup/ask.ts'
-import { exportedSend, isSendId } from '../backup/outbox.ts'
+import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/node/cores'
 
 interface Selection {
   /** Only the sends of this sender. */

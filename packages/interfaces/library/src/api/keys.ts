@@ -6,9 +6,10 @@
 // exists. Other requests are served in between.
 
 import { setImmediate } from 'node:timers/promises'
-import { type Key, keyBytes, keyFromBytes, type Millis, unlessInvalid } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type Key, keyBytes, keyFromBytes, unlessInvalid } from '@halley/model'
+import { readCopy } from '@halley/node/disk'
 import type { Storage } from '@halley/storage'
-import { readCopy } from '../driver/disk/disk.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import { type ListedKey, listed } from './listed-key.ts'
 

@@ -6,8 +6,9 @@
 // one at a time, so that the node serves other requests in between.
 import { setImmediate } from 'node:timers/promises'
 import type { Warning } from '@halley/aso/lint'
+import { LruMap } from '@halley/basics'
 import type { PutOptions } from '@halley/local-client'
-import { isBundle, LruMap, sourceOf } from '@halley/model'
+import { isBundle, sourceOf } from '@halley/model'
 import type { LintWorker } from './lint-worker.ts'
 import { type Findings, findingsOf, programIn, type Writes, withWarnings } from './warnings.ts'
 

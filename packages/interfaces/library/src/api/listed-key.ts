@@ -1,6 +1,8 @@
 // What a listing says about one object. It is apart from keys.ts, which needs a disk, because the
 // test network also runs in browsers.
-import { activeSiblings, defined, type Key, type Millis, type ObjectRecord } from '@halley/model'
+
+import { defined, type Millis } from '@halley/basics'
+import { activeSiblings, type Key, type ObjectRecord } from '@halley/model'
 
 /** An object of which the node has a copy. */
 export interface ListedKey {

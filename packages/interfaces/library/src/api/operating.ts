@@ -1,13 +1,20 @@
 // The methods with which an operator watches a node, drains it and changes its ring. They do no I/O
 // of their own, so a real node (running-node.ts) and a node of the test network share them.
+
+import { defined, type Millis } from '@halley/basics'
 import type { NodeClasses } from '@halley/classes'
-import type { Node, NodeOptions } from '@halley/cores'
 import { HalleyError, refuseUnknown } from '@halley/local-client'
-import { defined, type Membership, type Millis, type ObjectLimits } from '@halley/model'
-import type { OperatorRequests } from '../driver/operator-requests.ts'
-import type { Health, ObservedDisk, ObservedNetwork } from '../health/health.ts'
-import { OWN_VERSION, programsView } from '../health/versions.ts'
-import type { HalleyNode, MemberView, PeerView, RingView, Status } from './api.ts'
+import type { Membership, ObjectLimits } from '@halley/model'
+import type { Node, NodeOptions } from '@halley/node/cores'
+import type {
+  Health,
+  ObservedDisk,
+  ObservedNetwork,
+  OperatorRequests,
+  Status
+} from '@halley/node/health'
+import { OWN_VERSION, programsView } from '@halley/node/health'
+import type { HalleyNode, MemberView, PeerView, RingView } from './api.ts'
 
 type Member = Membership['members'][number]
 

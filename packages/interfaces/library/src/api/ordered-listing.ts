@@ -1,9 +1,18 @@
 // Lists and exports ordered objects, for `node.ordered` (ordered.ts). The objects are spread over
 // the Raft groups, so a listing asks the leader of each group. `keys` merges their pages by key.
 // Exports and scans read one group after another.
+
+import {
+  type Ask,
+  askEachGroup,
+  EMPTY_PAGE,
+  exportRows,
+  isRowsCursor,
+  type RowsCursor
+} from '@halley/backups'
+import { defined } from '@halley/basics'
 import type { Scan } from '@halley/classes'
 import { wallMs } from '@halley/clock'
-import { groupOf, type Listed, type Listing, type Page } from '@halley/cores'
 import {
   BAD_CURSOR,
   checked,
@@ -15,17 +24,8 @@ import {
   invalidRequest,
   unlessFails
 } from '@halley/local-client'
-import {
-  compareKeys,
-  defined,
-  type Key,
-  orderedKey,
-  parseKey,
-  RESERVED_PREFIX
-} from '@halley/model'
-import { type Ask, askEachGroup } from '../backup/ask.ts'
-import { EMPTY_PAGE } from '../backup/ordered.ts'
-import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
+import { compareKeys, type Key, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
+import { groupOf, type Listed, type Listing, type Page } from '@halley/node/cores'
 import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'

@@ -2,9 +2,23 @@
 // and are divided among Raft groups. Requests go through the same client as those of
 // always-writable objects.
 import { setTimeout as pause } from 'node:timers/promises'
+import {
+  type AskLeader,
+  askEachGroup,
+  checkMayImport,
+  exportOrdered,
+  importOrdered,
+  importSends,
+  isSendId,
+  listRows,
+  readSendLines,
+  revisionRaiser,
+  takeCut,
+  throwingFailures,
+  withRaisedRevision
+} from '@halley/backups'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
-import type { GroupView } from '@halley/cores'
 import type { Client, Logged, Logs } from '@halley/local-client'
 import { checked, HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
 import {
@@ -18,13 +32,7 @@ import {
   parseKey,
   RESERVED_PREFIX
 } from '@halley/model'
-import { type AskLeader, askEachGroup, throwingFailures } from '../backup/ask.ts'
-import { importOrdered } from '../backup/import.ts'
-import { exportOrdered } from '../backup/ordered.ts'
-import { checkMayImport, importSends, isSendId, readSendLines } from '../backup/outbox.ts'
-import { revisionRaiser } from '../backup/revisions.ts'
-import { listRows } from '../backup/rows.ts'
-import { takeCut, withRaisedRevision } from '../backup/snapshot.ts'
+import type { GroupView } from '@halley/node/cores'
 import type { CancelOptions, OrderedObjects, Recovery } from './api.ts'
 import { failedSends } from './failed-sends.ts'
 import { OrderedListing } from './ordered-listing.ts'
@@ -54,7 +62,7 @@ export interface OrderedParts {
   /** Checks an entry of an import against the classes. Default: it is stored as it is. */
   readonly admit?: Arrivals['admit']
   /**
-   * For raising the revisions before an import (backup/revisions.ts). If absent, an import leaves
+   * For raising the revisions before an import (backups/revisions.ts). If absent, an import leaves
    * the revisions as they are.
    */
   readonly raising?: { readonly wall: () => number }

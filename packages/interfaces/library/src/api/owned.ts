@@ -2,6 +2,7 @@
 // verifies them. Signing and encrypting need a user's secrets, so they are left to
 // packages/interfaces/client/src/owned.
 
+import type { OptionNames } from '@halley/basics/spelling'
 import type { Asked, Client, Counters, OwnedEntries, OwnedOptions } from '@halley/local-client'
 import { checked, errorOf, HalleyError, refuseUnknown } from '@halley/local-client'
 import {
@@ -17,7 +18,6 @@ import {
   parseKey,
   type SignedEntry
 } from '@halley/model'
-import type { OptionNames } from '@halley/model/spelling'
 
 const OPTIONS: OptionNames<OwnedOptions> = { address: true, signal: true }
 

@@ -2,6 +2,9 @@
 // api.ts) by delegating to the parts that assemble-node.ts has built: the client for requests, and
 // the driver, network and storage for status and operators' commands.
 
+import { collectPatiently, exportOne, importAlwaysWritable, setAsideOf } from '@halley/backups'
+import { type CopyStreams, copyStreams } from '@halley/backups/copy-stream'
+import { unknownOption } from '@halley/basics/spelling'
 import { type Activity, objectOf, queriesOf, type Releases, workflowOf } from '@halley/classes'
 import type { Metered } from '@halley/clock'
 import { guarded, wallMs } from '@halley/clock'
@@ -18,18 +21,12 @@ import {
   sendThrough
 } from '@halley/local-client'
 import { decodeValue, parseKey, REPLICAS } from '@halley/model'
-import { unknownOption } from '@halley/model/spelling'
 import type { Network, NodeLibp2p } from '@halley/network'
+import { usableAddresses } from '@halley/node'
+import { asideRecords } from '@halley/node/disk'
+import type { Health } from '@halley/node/health'
 import type { Storage } from '@halley/storage'
-import { type CopyStreams, copyStreams } from '../backup/copy-stream.ts'
-import { exportOne } from '../backup/export-one.ts'
-import { importAlwaysWritable } from '../backup/import.ts'
-import { collectPatiently } from '../backup/patient-pages.ts'
-import { setAsideOf } from '../backup/set-aside.ts'
-import { usableAddresses } from '../driver/cluster/ring.ts'
-import { asideRecords } from '../driver/disk/set-aside.ts'
-import type { Health } from '../health/health.ts'
-import type { JoinableTopics } from '../topics/topics.ts'
+import type { JoinableTopics } from '@halley/topics'
 import type { Compacted, HalleyNode, OrderedObjects, StopOptions } from './api.ts'
 import { type CopyChecksums, copyChecksum } from './copy-checksums.ts'
 import { listKeys } from './keys.ts'

@@ -1,16 +1,13 @@
 // The parts of a node's interface that the test network (packages/measuring/testing) builds on its
 // simulated cores, as running-node.ts does on real ones.
+
+export { exportOne, importAlwaysWritable, setAsideOf } from '@halley/backups'
 export { ClassActivity, releasesOf } from '@halley/classes'
 export { Counters, checked, checkedAsync, exportPage, pageQuery } from '@halley/local-client'
-export { isSigned } from '../auth/signatures.ts'
-export { exportOne } from '../backup/export-one.ts'
-export { importAlwaysWritable } from '../backup/import.ts'
-export { setAsideOf } from '../backup/set-aside.ts'
-export { Validators } from '../driver/handlers/validators.ts'
-export { OperatorRequests } from '../driver/operator-requests.ts'
-export { Copies } from '../health/copies.ts'
-export { Health } from '../health/health.ts'
-export type { HealthClock } from '../health/health-clock.ts'
+export { Validators } from '@halley/node/handlers'
+export type { HealthClock } from '@halley/node/health'
+export { Copies, Health, OperatorRequests } from '@halley/node/health'
+export { isSigned } from '@halley/node/signatures'
 export { checkKeysOptions } from './keys-options.ts'
 export { listed } from './listed-key.ts'
 export { type Operating, operating } from './operating.ts'

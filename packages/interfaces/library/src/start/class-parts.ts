@@ -6,10 +6,10 @@ import type { ClassParts, StoredVersion } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import type { ExportedVersion, ExportPage } from '@halley/local-client'
 import { encodeValueOf, fromLegacyCode, sha256 } from '@halley/model'
+import { readNote, writeNote } from '@halley/node/disk'
+import type { UntimedEvent } from '@halley/node/health'
 import { type Storage, StorageError } from '@halley/storage'
 import { listKeys } from '../api/keys.ts'
-import { readNote, writeNote } from '../driver/disk/notes.ts'
-import type { UntimedEvent } from '../health/event-monitor.ts'
 
 export function classPartsOf(
   storage: Storage,

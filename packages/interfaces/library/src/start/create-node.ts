@@ -1,8 +1,8 @@
 // createNode, the entry point of the library.
 import type { ServiceMap } from '@halley/network'
+import type { CreateNodeOptions } from '@halley/node'
 import type { HalleyNode } from '../api/api.ts'
 import { withCompileCache } from './compile-cache.ts'
-import type { CreateNodeOptions } from './options.ts'
 
 /**
  * Starts a node and joins the network.

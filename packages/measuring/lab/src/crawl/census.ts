@@ -1,8 +1,9 @@
 // Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if a visit has sighted
 // it (`sightingsIn`). It is `unreachable` if all of its addresses that were dialled were silent,
 // closed or another node's. Any other node is `unknown`.
+
+import { defined } from '@halley/basics'
 import { sharedPrefixBits } from '@halley/membership'
-import { defined } from '@halley/model'
 import { shown } from '../results/metrics.ts'
 import { sum } from '../results/statistics.ts'
 import { countByBucket, type Recorder, UNKNOWN_TABLE } from '../rows.ts'

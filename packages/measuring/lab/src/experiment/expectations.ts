@@ -1,6 +1,6 @@
 // The sections `measure` and `expect` of an experiment file: which metrics its runs have, and what
 // these should be.
-import { defined } from '@halley/model'
+import { defined } from '@halley/basics'
 import { isMap, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
 import type { LayerReader } from './layers.ts'

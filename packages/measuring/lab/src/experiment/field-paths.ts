@@ -1,6 +1,6 @@
 // Finds fields by their dotted paths, such as `overlay.k`, and suggests the right one when a file
 // names a field that does not exist.
-import { editDistance } from '@halley/model/spelling'
+import { editDistance } from '@halley/basics/spelling'
 import { joinWithOr } from './quantities.ts'
 import { FIELDS, type Field, fieldsByPath, PHASE_FIELDS } from './settings.ts'
 

@@ -3,7 +3,7 @@
 //
 //   document.ts ──► layers.ts ──► variants.ts ──► resolve.ts ──► expectations.ts, plots.ts
 //   the YAML        the values    the runs        their settings   what to do with the results
-import { defined } from '@halley/model'
+import { defined } from '@halley/basics'
 import { type Entry, ExperimentDocument, type Fault } from './document.ts'
 import { type Expectation, readExpectations, readMeasure } from './expectations.ts'
 import { ALL_FIELDS } from './field-paths.ts'

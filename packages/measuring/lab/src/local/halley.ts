@@ -2,8 +2,9 @@
 // folder, and adapts it to the lab's interface (node.ts).
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { defined } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
-import { defined, OPEN_ON_LOOPBACK } from '@halley/model'
+import { OPEN_ON_LOOPBACK } from '@halley/model'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { createNode, type HalleyError, type PutOptions } from 'halley'

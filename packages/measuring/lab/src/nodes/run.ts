@@ -3,12 +3,11 @@
 // of ../script.ts, observes the nodes' messages, and reports a row for each request and node
 // (../rows.ts). docs/more/lab.md lists the limitations.
 import { setImmediate } from 'node:timers/promises'
+import { CountMap, createPrng, memoize } from '@halley/basics'
 import { MEMBERSHIP_DEFAULTS, Ring } from '@halley/membership'
 import {
   type ClientRequest,
   type ClientResponse,
-  CountMap,
-  createPrng,
   decodeValue,
   EMPTY_VECTOR,
   encodeMessage,
@@ -17,7 +16,6 @@ import {
   hashBits,
   join,
   type Message,
-  memoize,
   type NodeId,
   PLAIN_VALUE_BYTES,
   parseQuorum,

@@ -6,8 +6,9 @@
 // row, and the object needs no cursor. Any other answer is one row of that collection. Each sibling
 // of an object answers for itself, and equal answers count once.
 import { setTimeout } from 'node:timers/promises'
+import { CountMap } from '@halley/basics'
 import { eachOf } from '@halley/clock'
-import { CountMap, isPlainObject, toJson, type Value } from '@halley/model'
+import { isPlainObject, toJson, type Value } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import type { Cell, FailureRow, ObjectResults, ObjectRow } from '../rows.ts'
 

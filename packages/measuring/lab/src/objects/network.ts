@@ -7,8 +7,9 @@
 // work, and the same command continues it.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
+import { defined } from '@halley/basics'
 import { eachOf, steadyMs, wallMs } from '@halley/clock'
-import { defined, type Quorum, showDuration, type Value } from '@halley/model'
+import { type Quorum, showDuration, type Value } from '@halley/model'
 import type { Logged } from 'halley'
 import type { Settings } from '../experiment/settings.ts'
 import type { Recorder, Runner } from '../rows.ts'

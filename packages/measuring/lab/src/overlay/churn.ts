@@ -1,6 +1,6 @@
 // Churn models for experiments: how long a node stays online (a session) and offline (an absence).
 // The lengths are drawn from a distribution here, or read from a trace (trace.ts).
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import type { Settings } from '../experiment/settings.ts'
 import { exponential, normal } from './latency.ts'
 

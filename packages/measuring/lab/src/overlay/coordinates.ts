@@ -1,8 +1,10 @@
 // Round-trip time estimates for the overlay simulation, with which nodes can prefer nearby
 // contacts. Each node learns Vivaldi network coordinates from the replies that it gets, using the
 // same code as Halley's nodes.
+
+import type { Prng } from '@halley/basics'
 import { Coordinates } from '@halley/membership'
-import { distance, type Prng } from '@halley/model'
+import { distance } from '@halley/model'
 import type { Host } from './host.ts'
 import type { Latency } from './latency.ts'
 

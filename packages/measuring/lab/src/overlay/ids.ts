@@ -2,7 +2,7 @@
 // lists of all nodes are such sets. Every kind of bucket is a range of ids, so a table needs no
 // other structure.
 import { inspect } from 'node:util'
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { firstFrom, GEOMETRIES, type Geometry, isPosition, SPACE } from './space.ts'
 
 /** A sorted set of ids that the reader must not change. */

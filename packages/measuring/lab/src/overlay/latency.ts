@@ -5,7 +5,7 @@
 // the direct distance between the sites, times a detour factor for this pair of sites (log-normal,
 // with σ = 1/8), plus each node's access link (exponential). Because of the detours the triangle
 // inequality does not hold, as in real networks.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { hasTrace } from '../experiment/limits.ts'
 import type { Settings } from '../experiment/settings.ts'
 import type { DataLog } from './data-file.ts'

@@ -1,6 +1,6 @@
 // The objects of a workload in the overlay simulation: which nodes hold each, for good or in their
 // caches.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import type { Phase } from '../experiment/settings.ts'
 import type { Host } from './host.ts'
 import { brief } from './ids.ts'

@@ -4,7 +4,7 @@
 // A node's neighbours always reach it, but an outside observer does not. Probes get lost, and a
 // node behind NAT cannot be dialled at all: the observer sees it only after the node has contacted
 // it, until the NAT mapping expires. As a result, long sessions appear as several short ones.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import type { Settings } from '../experiment/settings.ts'
 
 interface Span {

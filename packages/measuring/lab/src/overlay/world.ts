@@ -1,7 +1,7 @@
 // What all parts of the overlay simulation share: the clock and its events, the random numbers, the
 // latencies, the objects, and the machines on which the protocol's nodes run. simulation.ts lists
 // the parts.
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import { Queue } from '@halley/simulator/queue'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import type { Peer } from '../protocols/peer.ts'

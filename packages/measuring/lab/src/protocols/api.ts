@@ -1,5 +1,5 @@
 // What the file of a protocol can import from `halley-dht/lab`.
-export type { Prng } from '@halley/model'
+export type { Prng } from '@halley/basics'
 export type { IdSet, Ids } from '../overlay/ids.ts'
 export { BITS, clockwise, SPACE, type Space, sharedBits } from '../overlay/space.ts'
 export { Chord } from './chord.ts'

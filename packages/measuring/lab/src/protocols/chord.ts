@@ -5,7 +5,7 @@
 // `Peer` (peer.ts) runs the lookups. A finished one has `hops` of -1 if it has reached no
 // responsible node, and its `nearest` is the key's true predecessor when it began. A node
 // `isListed` unless NAT keeps it out of the tables of others.
-import { memoize } from '@halley/model'
+import { memoize } from '@halley/basics'
 import type { Ids } from '../overlay/ids.ts'
 import { BITS, clockwise, SPACE, type Space } from '../overlay/space.ts'
 import { ALTERNATIVES, JOIN_AGAIN_MS, type Lookup, Peer } from './peer.ts'

@@ -4,7 +4,7 @@
 // - kad-dht: contacts with the same prefix, of 6 bits by default, regardless of the node's own id.
 //
 // Besides its buckets, a node may know its siblings: the nodes nearest to it.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import { brief, type Ids, listOf, SortedIds } from '../overlay/ids.ts'
 import { BITS, SPACE, sharedBits } from '../overlay/space.ts'
 import { JOIN_AGAIN_MS, type Lookup, Peer } from './peer.ts'

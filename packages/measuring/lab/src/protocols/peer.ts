@@ -5,7 +5,7 @@
 //
 // The protocol decides whom a node knows and asks. The simulation delivers the messages, counts
 // them, and judges the lookups.
-import type { Prng } from '@halley/model'
+import type { Prng } from '@halley/basics'
 import type { Settings } from '../experiment/settings.ts'
 import { type IdSet, type Ids, listOf } from '../overlay/ids.ts'
 import { type Space, sharedBits } from '../overlay/space.ts'

@@ -19,11 +19,12 @@
 // A loss is excused if W (the write quorum) of the nodes that held the write have died or lost
 // their copies. It is also excused if some have, and all other holders were away for longer than
 // the grace time: such a copy looks like that of a deleted object, and is set aside.
+
+import type { Millis } from '@halley/basics'
 import {
   activeSiblings,
   type Dot,
   type Key,
-  type Millis,
   type NodeId,
   outrankedIn,
   sameDot,

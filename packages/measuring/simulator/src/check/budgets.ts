@@ -7,7 +7,8 @@
 //
 // The checker computes the budgets from what the trace says about each handler. It counts less than
 // the nodes do: it leaves out penalties, and the costs of state and source.
-import type { Millis, NodeId, Usage } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { NodeId, Usage } from '@halley/model'
 import type { Checker } from './story.ts'
 
 /** Handlers that ran although a budget was overdrawn. */

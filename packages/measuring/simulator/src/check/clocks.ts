@@ -1,5 +1,6 @@
 // A helper for checkers: what the wall clocks of a simulated run showed.
-import type { Millis, NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { TraceEvent } from '../world/trace.ts'
 

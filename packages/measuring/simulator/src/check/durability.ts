@@ -5,7 +5,9 @@
 // One exception: if the client's node slept, a value may already have been expired for longer than
 // tombstones are kept when it is written. Nodes without a copy of the key do not store such a
 // value.
-import type { Key, Millis, NodeId, VersionVector } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Key, NodeId, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
 import type { Checker, Operation } from './story.ts'

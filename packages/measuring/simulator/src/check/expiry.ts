@@ -1,7 +1,7 @@
 // Checks that no get of a simulated run returns a value that had expired before the get began, by
 // the clock of the get's coordinator.
 
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 import { plainKeysOf } from '../plan/plan.ts'
 import type { Checker } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'

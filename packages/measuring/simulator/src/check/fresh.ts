@@ -10,10 +10,10 @@
 // A copy does not count if its node has since been away for longer than tombstones are kept
 // (sleepers.ts).
 
+import type { Millis } from '@halley/basics'
 import {
   EMPTY_VECTOR,
   type Key,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   type VersionVector

@@ -6,18 +6,18 @@
 // 2. A node that confirms that it keeps a copy for a home has written the hint to its disk.
 // 3. Copies are kept for homes of the key only.
 
-import { Ring } from '@halley/cores'
+import type { Millis } from '@halley/basics'
 import {
   type Actor,
   compareMembers,
   EMPTY_RECORD,
   type Key,
   type Member,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   type VersionVector
 } from '@halley/model'
+import { Ring } from '@halley/node/cores'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { EventOf, TraceEvent } from '../world/trace.ts'

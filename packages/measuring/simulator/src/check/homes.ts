@@ -2,8 +2,8 @@
 // simulated run. They are the nodes nearest to the key in the Kademlia overlay or, with ring
 // placement, those that the ring assigns.
 
-import { Ring } from '@halley/cores'
 import type { Key, NodeId } from '@halley/model'
+import { Ring } from '@halley/node/cores'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { Story } from './story.ts'

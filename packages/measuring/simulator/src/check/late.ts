@@ -3,7 +3,8 @@
 // (tags.ts). Objects with handlers are left out, because their later versions may contain the same
 // tag.
 
-import type { Key, Millis, NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { Key, NodeId } from '@halley/model'
 import { plainKeysOf } from '../plan/plan.ts'
 import { type Checker, endOf, type Operation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'

@@ -3,7 +3,8 @@
 // copy until the lease ends, unless the object is deleted or the node leaves the ring. The check
 // `healing` (convergence.ts) makes sure that the copy is dropped afterwards.
 
-import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { Key, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Story } from './story.ts'

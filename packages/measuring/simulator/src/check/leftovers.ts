@@ -15,7 +15,8 @@
 // writes and later ones. Such a home refuses the copy just as it would if the object had lowered
 // its N (dht/replication/src/repair/vouching.ts).
 
-import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { Dot, Key, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import { Absences, fewestWitnesses, WITNESSES } from './sleepers.ts'

@@ -5,10 +5,11 @@
 // and names the call that made each version. As the manual says, a call may still run twice if two
 // coordinators do not see each other's write. That includes an attempt that its retry has
 // overtaken, if it does not find the retry's receipt.
+
+import type { Millis } from '@halley/basics'
 import {
   compareDots,
   decodeValue,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   REMEMBERED_MS,

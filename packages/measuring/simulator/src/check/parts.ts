@@ -7,7 +7,9 @@
 //    side.
 // 2. No timer runs at a time from which it was moved or cleared by a version that the node holds.
 // 3. Replaced code answers no get that knows of the deploy.
-import { type Dot, decodeValue, type Key, type Millis, type Sibling } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Dot, decodeValue, type Key, type Sibling } from '@halley/model'
 import { EPOCH_MS } from '../world/clock.ts'
 import {
   type Diary,

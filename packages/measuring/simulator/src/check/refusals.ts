@@ -11,7 +11,9 @@
 //   `details.outcome`.
 // - Any other: no attempt has written, except at another coordinator whose write the refusing one
 //   had not seen (docs/internals/replication.md, "Retries").
-import type { Dot, Failure, Key, Millis, NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Dot, Failure, Key, NodeId } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
 import type { Plan } from '../plan/plan.ts'
 import { missesOtherWriters } from './once.ts'

@@ -4,8 +4,8 @@
 // 1. Every live node has joined, and all live nodes know the same members.
 // 2. A node that has left holds no copies, and receives no requests.
 
-import { isGossip } from '@halley/cores'
 import type { Key, NodeId } from '@halley/model'
+import { isGossip } from '@halley/node/cores'
 import { showMember } from '../world/trace-text.ts'
 import type { Checker, Story, Violation } from './story.ts'
 

@@ -10,10 +10,10 @@
 // keys while the homes are full, `room` raises the quotas, and `last look` reads again. Every third
 // node of such a run has plenty of room (`isRoomy`), and is not checked.
 
+import type { Millis } from '@halley/basics'
 import {
   bytesByOwner,
   type Dot,
-  type Millis,
   NO_OWNER,
   type NodeId,
   type ObjectRecord,

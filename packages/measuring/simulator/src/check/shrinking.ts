@@ -1,6 +1,8 @@
 // Checks that a node of a simulated run shrinks a value to a tombstone only once it has expired,
 // whatever the node's own clock shows.
-import { endOfLife, type Millis } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { endOfLife } from '@halley/model'
 import type { Checker } from './story.ts'
 import { nameOf } from './versions.ts'
 

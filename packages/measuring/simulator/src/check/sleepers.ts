@@ -3,14 +3,9 @@
 // were deleted since, and whose tombstones were purged. So such a node sets a copy aside if the
 // key's replicas (homes) that stayed up know none of its versions. The rules are in
 // dht/replication/src/repair/long-absence.ts.
-import {
-  clientTimeOf,
-  type Dot,
-  type Key,
-  type Millis,
-  type NodeId,
-  type ObjectRecord
-} from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { clientTimeOf, type Dot, type Key, type NodeId, type ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import type { EventOf } from '../world/trace.ts'

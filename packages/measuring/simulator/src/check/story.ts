@@ -5,12 +5,12 @@
 // passed, and what the disks hold. The only thing taken from a node's own report is its work in
 // flight.
 
+import type { Millis } from '@halley/basics'
 import type {
   ClientRequest,
   ClientResponse,
   Key,
   Member,
-  Millis,
   NodeId,
   ObjectRecord
 } from '@halley/model'

@@ -4,7 +4,9 @@
 //
 // This holds once all members know each other, until they change or a copy of the key is lost, and
 // if quorums overlap.
-import type { Dot, Key, Millis, ObjectRecord } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { type Checker, endOf, successOf, type Violation } from './story.ts'
 import { EVER_MS, forgetsWithin, isPurgeable, knows, nameOf, remembered } from './versions.ts'

@@ -1,13 +1,13 @@
 // A helper for checkers. Each put of a simulated client writes a unique text, its tag. The checkers
 // follow the put by this tag, however an object transforms the value.
 
+import type { Millis } from '@halley/basics'
 import {
   type ClientRequest,
   type Dot,
   decodeValue,
   type EncodedValue,
   type Key,
-  type Millis,
   type NodeId,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,

@@ -5,11 +5,12 @@
 //    faults it runs once, at one node, unless that node has left requests for the key to the next
 //    home, or the clocks differ by about as long as the next home waits.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
+
+import type { Millis } from '@halley/basics'
 import {
   decodeValue,
   type EncodedValue,
   type Key,
-  type Millis,
   ownQuorum,
   type Sibling,
   unpackLocal,

@@ -1,6 +1,6 @@
 // Checks that simulated nodes send no more messages than their requests need, and are nearly silent
 // while nothing is asked.
-import { isGossip } from '@halley/cores'
+import { isGossip } from '@halley/node/cores'
 import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { PROGRAMS } from '../world/programs.ts'
 import type { Checker } from './story.ts'

@@ -4,16 +4,9 @@
 //
 // The packages under test have the same functions. The checkers do not use those, because a fault
 // there would then hide itself.
-import {
-  type Actor,
-  type Dot,
-  type Key,
-  type Millis,
-  memoize,
-  type NodeId,
-  type ObjectRecord,
-  type VersionVector
-} from '@halley/model'
+
+import { type Millis, memoize } from '@halley/basics'
+import type { Actor, Dot, Key, NodeId, ObjectRecord, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { TraceEvent } from '../world/trace.ts'

@@ -2,6 +2,8 @@
 // time after all faults are over, each simulated watcher has been shown the object as its replicas
 // have it. In a run without faults, they are also shown each write that is not immediately followed
 // by another. The watcher of an object whose onGet changes it is shown a failure.
+
+import type { Millis } from '@halley/basics'
 import {
   activeSiblings,
   covers,
@@ -9,7 +11,6 @@ import {
   distinctSiblings,
   EMPTY_RECORD,
   liveSiblings,
-  type Millis,
   type ObjectRecord
 } from '@halley/model'
 import { isCalm, isScarce, plainKeysOf } from '../plan/plan.ts'

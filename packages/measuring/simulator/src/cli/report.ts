@@ -1,7 +1,7 @@
 // What the simulator's command line prints: a summary of one run, or the failures and the totals of
 // many.
 
-import type { Way } from '@halley/cores'
+import type { Way } from '@halley/node/cores'
 import { ORDERED_WAYS } from '../ordered/ways.ts'
 import { ORDERED_SEED } from '../plan/plan.ts'
 import { type RunResult, runSeed } from '../run/run.ts'

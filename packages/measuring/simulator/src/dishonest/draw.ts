@@ -4,8 +4,9 @@
 // Up to N - 1 nodes lie, so each key keeps an honest home. No disk is lost, because it might be
 // that home's.
 
-import { NODE_DEFAULTS } from '@halley/cores'
-import { createPrng, DEFAULT_QUORUM, type NodeId, ownedKey, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
+import { DEFAULT_QUORUM, type NodeId, ownedKey } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import { drawFaults } from '../ordered/draw-faults.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import { type ClientPlan, type ClientStep, type FaultStep, LIES, type Plan } from '../plan/plan.ts'

@@ -11,9 +11,8 @@
 //   vouch        claims to be a home that has every copy, or that has never seen one, so that
 //                others drop theirs
 
-import { type Effect, Node, type NodeInit } from '@halley/cores'
+import { createPrng } from '@halley/basics'
 import {
-  createPrng,
   decodeEntries,
   EMPTY_RECORD,
   isOwned,
@@ -25,6 +24,7 @@ import {
   ownedRecord,
   signedKey
 } from '@halley/model'
+import { type Effect, Node, type NodeInit } from '@halley/node/cores'
 import type { Lie, Plan } from '../plan/plan.ts'
 import type { Build, NodeLike } from '../world/host.ts'
 import { publicKeyOf, signEntry } from '../world/users.ts'

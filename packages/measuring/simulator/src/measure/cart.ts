@@ -4,7 +4,7 @@
 // Clients read a cart and write it back with the context that they received. Now and then nodes
 // crash and links break, and two clients use the same cart.
 
-import { createPrng, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { runPlan } from '../run/run.ts'
 import { TRUE_CLOCK } from '../world/clock.ts'

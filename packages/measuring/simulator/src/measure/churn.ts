@@ -5,8 +5,9 @@
 // Each node stays for a random time, an hour on average. Then it dies, and a new one joins. The
 // objects are put once, at the beginning.
 
-import { NODE_DEFAULTS } from '@halley/cores'
-import { type ClientResponse, encodeValue, type Key, type Millis, type NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type ClientResponse, encodeValue, type Key, type NodeId } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import type { TraceEvent } from '../world/trace.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 

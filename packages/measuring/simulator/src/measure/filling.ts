@@ -4,7 +4,9 @@
 //
 // All nodes have the same capacity (room), but some are responsible for more keys than others.
 // Objects are put until they would fill one and a half times the room of all nodes.
-import { bytesByOwner, encodeValue, type Millis, type NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { bytesByOwner, encodeValue, type NodeId } from '@halley/model'
 import { largeWorld, type Results } from './large-world.ts'
 
 export const FILLING_DEFAULTS = {

@@ -2,8 +2,9 @@
 // holds, and how many messages that node handles while clients write to random objects through all
 // nodes. Then nodes join, to see how many groups move, and that they come to rest.
 
-import { type GroupView, NODE_DEFAULTS, type Placement } from '@halley/cores'
-import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { encodeValue, type NodeId, orderedKey } from '@halley/model'
+import { type GroupView, NODE_DEFAULTS, type Placement } from '@halley/node/cores'
 import { exactly } from '../world/latency.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 

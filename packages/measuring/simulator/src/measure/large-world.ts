@@ -1,7 +1,8 @@
 // A simulated network with many nodes, for the measurements in this folder. It keeps no trace,
 // which would not fit in memory: events are passed to a listener.
 
-import { createPrng, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
+import { createPrng, type Millis } from '@halley/basics'
+import type { Key, NodeId, ObjectRecord } from '@halley/model'
 import { TRUE_CLOCK } from '../world/clock.ts'
 import type { Build } from '../world/host.ts'
 import { type WorldChanges, worldOptionsOf } from '../world/options.ts'

@@ -4,12 +4,13 @@
 //
 // It also counts the round trips of gets while nothing fails: without NAT, and through relays that
 // no direct link replaces.
+
+import type { Millis } from '@halley/basics'
 import {
   type ClientRequest,
   type ClientResponse,
   encodeValue,
   type Key,
-  type Millis,
   type NodeId,
   type VersionVector
 } from '@halley/model'

@@ -2,7 +2,8 @@
 // network is split, both halves write. Then it heals, and nobody reads: the nodes find the
 // differences through anti-entropy.
 
-import { type ClientResponse, encodeValue, type Key, type Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type ClientResponse, encodeValue, type Key } from '@halley/model'
 import { versionsOf } from '../check/versions.ts'
 import { bothWays } from '../world/network/links.ts'
 import { nearestToKey } from '../world/network/overlay.ts'

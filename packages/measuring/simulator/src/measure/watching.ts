@@ -3,7 +3,9 @@
 // takes no time here. `delayRatio` is the metric that the multicast system Scribe reports: the mean
 // time from the beginning of the write until a watcher sees it, in relation to one message from the
 // writer's node to the watcher's, as IP multicast would send it.
-import { encodeValue, type Millis, type PutRequest } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { encodeValue, type PutRequest } from '@halley/model'
 import { createSimulation, type Watch } from '../scenario.ts'
 import { sourceOf } from '../world/programs.ts'
 import type { Results } from './large-world.ts'

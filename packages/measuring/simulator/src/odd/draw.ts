@@ -4,8 +4,9 @@
 // Nothing else goes wrong, so every request through an ordinary node has to succeed. Only the nodes
 // that share one address die, all at once.
 
-import { NODE_DEFAULTS } from '@halley/cores'
-import { createPrng, type NodeId, orderedKey, type Prng } from '@halley/model'
+import { createPrng, type Prng } from '@halley/basics'
+import { type NodeId, orderedKey } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { exactly } from '../world/latency.ts'

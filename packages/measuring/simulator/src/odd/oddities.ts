@@ -1,7 +1,9 @@
 // The ways in which a participant of an open network may differ from the others. None of them takes
 // a modified program: only flags, a poor machine or a poor link. The simulator draws them
 // (draw.ts), and the lab measures their effect.
-import { limitsByAuthor, type Millis, type NodeId, type ObjectLimits } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { limitsByAuthor, type NodeId, type ObjectLimits } from '@halley/model'
 import type { ClockOptions } from '../world/clock.ts'
 import type { Machine, World } from '../world/world.ts'
 

@@ -5,7 +5,9 @@
 //   copies   when a write is acknowledged, as many disks have it as the W of the client's node
 //   found    no get says "not found" after a put was acknowledged
 //   kept     at the end, a get finds the last acknowledged put, or a later one
-import { type ClientResponse, isOrdered, type Key, type Millis, type NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type ClientResponse, isOrdered, type Key, type NodeId } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import { tagOf, tagsIn } from '../check/tags.ts'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'

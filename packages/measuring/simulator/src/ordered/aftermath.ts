@@ -9,8 +9,9 @@
 // failures that it survives (margins.ts). A lost group is recovered only if more nodes were harmed
 // than its best margin. Otherwise its loss is a violation. A damaged value reads as no bytes.
 
-import { assign, type GroupView, groupName, Ring, ringStatusOf } from '@halley/cores'
-import { createPrng, isOrdered, type Millis, type NodeId, type Prng, REPLICAS } from '@halley/model'
+import { createPrng, type Millis, type Prng } from '@halley/basics'
+import { isOrdered, type NodeId, REPLICAS } from '@halley/model'
+import { assign, type GroupView, groupName, Ring, ringStatusOf } from '@halley/node/cores'
 import type { Violation } from '../check/story.ts'
 import type { ClientStep, Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'

@@ -5,7 +5,8 @@
 // An aim's `blow` hits the node that has sent the message. `stall` pauses it, `isolate` cuts it
 // off, `mute` drops only what it sends, and `split` cuts it off together with the newest voters.
 // `wipe` and `restore` restart a follower, on an empty disk or on a backup.
-import { createPrng, type NodeId } from '@halley/model'
+import { createPrng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'
 import type { World } from '../world/world.ts'

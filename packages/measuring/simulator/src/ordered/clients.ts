@@ -8,7 +8,7 @@
 // list is an update. If that finds no list, the client creates one, in a call of its own that is
 // `absent`.
 
-import { groupOf } from '@halley/cores'
+import type { Millis } from '@halley/basics'
 import {
   bareKey,
   type ClientRequest,
@@ -20,7 +20,6 @@ import {
   isOrdered,
   isTemporary,
   type Key,
-  type Millis,
   NO_USAGE,
   type NodeId,
   Numbering,
@@ -28,6 +27,7 @@ import {
   sha256,
   type VersionVector
 } from '@halley/model'
+import { groupOf } from '@halley/node/cores'
 import type { ClientPlan, ClientStep, Plan } from '../plan/plan.ts'
 import { PlannedClient } from '../run/clients.ts'
 import { CLASS, sourceOf } from '../world/programs.ts'

@@ -2,7 +2,8 @@
 // many strike at once, so in some runs a Raft group permanently loses its majority.
 // An "aim" is a fault that waits for a moment in Raft (`on`), such as an election, and then strikes
 // with its `blow` (aims.ts).
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import type { Aim, FaultStep } from '../plan/plan.ts'
 
 export interface FaultOptions {

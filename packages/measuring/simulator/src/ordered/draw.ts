@@ -4,15 +4,9 @@
 // explains the fields of a plan, such as `founders`, `knowing` and `markEvery`. In a `fair` run
 // nothing goes wrong.
 
-import type { NodeOptions } from '@halley/cores'
-import {
-  createPrng,
-  type Millis,
-  type NodeId,
-  orderedKey,
-  type Prng,
-  VALUE_BYTES
-} from '@halley/model'
+import { createPrng, type Millis, type Prng } from '@halley/basics'
+import { type NodeId, orderedKey, VALUE_BYTES } from '@halley/model'
+import type { NodeOptions } from '@halley/node/cores'
 import { vary, withRenamedKeys } from '../plan/draw/variations.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'

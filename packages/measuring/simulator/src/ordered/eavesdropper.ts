@@ -2,7 +2,8 @@
 // from these alone (Ongaro's dissertation, figure 3.2). A violation shows here long before a client
 // could see it. It also tells aims.ts what the leaders are doing, so that faults can be timed.
 
-import type { Millis, NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { decodePacket, type GroupMessage, nodeOf } from '@halley/order'
 import type { Violation } from '../check/story.ts'
 import type { Aim } from '../plan/plan.ts'

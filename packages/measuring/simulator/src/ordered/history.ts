@@ -7,7 +7,9 @@
 // expects to find, or '' for no object. The model leaves out the calls that can have no effect:
 // those with a `flaw`, which are planned to fail, and those whose attempts were all refused with
 // the promise that nothing was done (`isVoid`).
-import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { bareKey, type ClientResponse, encodeMessage, isOrdered } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import { type KeyPlan, leaversOf, type Plan } from '../plan/plan.ts'
 import { CLASS } from '../world/programs.ts'

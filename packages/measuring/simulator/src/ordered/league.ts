@@ -6,6 +6,7 @@
 //   never committed.
 // - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
 
+import type { Millis } from '@halley/basics'
 import {
   type IndexDefinition,
   type IndexItem,
@@ -13,7 +14,7 @@ import {
   itemOfEntry,
   spanOfRange
 } from '@halley/class-model'
-import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
+import { encodeValue, type NodeId, orderedKey } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { Report, World } from '../world/world.ts'

@@ -1,7 +1,7 @@
 // A linearizability checker. It searches for an order of one object's operations that respects real
 // time, and in which each has the result that its client saw (Wing and Gong's algorithm, with
 // Lowe's cache). It knows nothing of logs or revisions.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 
 /** The state of an object. `undefined` means that it does not exist. */
 export interface State {

@@ -1,7 +1,8 @@
 // Checks that no change of members lowers a Raft group's margin: the number of failures that it
 // survives. A group may shrink only by members that have lost their data, or that were removed from
 // the ring while they did not answer.
-import type { Millis, NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { failuresSurvived } from '@halley/order'
 import type { Violation } from '../check/story.ts'
 import type { FaultStep, Plan } from '../plan/plan.ts'

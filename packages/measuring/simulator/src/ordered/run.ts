@@ -7,8 +7,9 @@
 // feature each: the bank sends, the league indexes, and the signups unique indexes. No group may
 // shrink without a loss, and after the faults every group must serve and follow the placement.
 
-import { groupOf } from '@halley/cores'
-import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { bareKey, type ClientResponse, isOrdered } from '@halley/model'
+import { groupOf } from '@halley/node/cores'
 import type { Violation } from '../check/story.ts'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { beginWatching } from '../run/clients.ts'

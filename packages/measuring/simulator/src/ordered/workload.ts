@@ -2,16 +2,10 @@
 // and signups.ts. Each makes requests of its own while the faults strike, and checks their outcome
 // when the faults have healed.
 
+import { createPrng, type Millis, type Prng } from '@halley/basics'
 import { type IndexDefinition, indexId } from '@halley/class-model'
-import type { IndexCatalog } from '@halley/cores'
-import {
-  type ClientRequest,
-  type ClientResponse,
-  createPrng,
-  type Millis,
-  type NodeId,
-  type Prng
-} from '@halley/model'
+import type { ClientRequest, ClientResponse, NodeId } from '@halley/model'
+import type { IndexCatalog } from '@halley/node/cores'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { World } from '../world/world.ts'

@@ -15,8 +15,8 @@
 //
 // Keys are percent-encoded. Empty lines are ignored, and so is everything after a #.
 
-import type { NodeOptions } from '@halley/cores'
-import type { Mutable } from '@halley/model'
+import type { Mutable } from '@halley/basics'
+import type { NodeOptions } from '@halley/node/cores'
 import { type ClockOptions, TRUE_CLOCK } from '../world/clock.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/options.ts'
 import type { ClientStep, FaultStep, KeyPlan, Plan, WatcherPlan } from './plan.ts'

@@ -5,7 +5,8 @@
 // requests or faults is still a plan. So a failing one can be shrunk (shrink.ts) and kept as text
 // (plan-text.ts).
 
-import type { Key, Millis, NodeId, Quorum } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { Key, NodeId, Quorum } from '@halley/model'
 import type { Oddity } from '../odd/oddities.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { WorldOptions } from '../world/options.ts'

@@ -2,21 +2,20 @@
 // put writes a text that no other put writes (check/tags.ts), so that the checkers can follow it.
 // Others watch an object.
 
-import type { WatchCursor } from '@halley/cores'
+import { defined, type Millis } from '@halley/basics'
 import {
   type ClientRequest,
   type ClientResponse,
-  defined,
   EMPTY_VECTOR,
   encodeValue,
   type Failure,
   type Key,
-  type Millis,
   type NodeId,
   PLAIN_VALUE_BYTES,
   type PutRequest,
   type VersionVector
 } from '@halley/model'
+import type { WatchCursor } from '@halley/node/cores'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { EPOCH_MS } from '../world/clock.ts'
 import { COLLECTING, PASSWORD, REHEARSED, sourceOf } from '../world/programs.ts'

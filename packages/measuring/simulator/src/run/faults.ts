@@ -1,6 +1,7 @@
 // Injects the faults of a simulation's plan (../plan/plan.ts) at their times, and ends them all
 // when the clients are done.
-import { type Millis, mayExport, type NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { mayExport, type NodeId } from '@halley/model'
 import { addParticipant } from '../odd/oddities.ts'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Host } from '../world/host.ts'

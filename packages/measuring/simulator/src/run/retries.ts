@@ -1,7 +1,9 @@
 // A simulated client's call with an idempotency key, retried as packages/interfaces/client does it
 // (docs/build/client.md, "Retries"): after a lost answer or a transient failure, the client sends
 // the request to the next node, with the same id and the time since the first attempt.
-import type { ClientRequest, ClientResponse, Failure, Millis, NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { ClientRequest, ClientResponse, Failure, NodeId } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { ClientStep } from '../plan/plan.ts'
 import type { Caller, World } from '../world/world.ts'

@@ -15,8 +15,9 @@
 // with owned keys and lying nodes (../dishonest), and with nodes that have unusual flags, a poor
 // machine or a poor link (../odd). A seed's first letter chooses the kind.
 
-import type { Way } from '@halley/cores'
-import { createPrng, isOrdered, isOwned, type Millis, type NodeId } from '@halley/model'
+import { createPrng, type Millis } from '@halley/basics'
+import { isOrdered, isOwned, type NodeId } from '@halley/model'
+import type { Way } from '@halley/node/cores'
 import { violations } from '../check/check.ts'
 import type { Violation } from '../check/story.ts'
 import { progress, unbroken } from '../check/unbroken.ts'

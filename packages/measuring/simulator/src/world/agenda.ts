@@ -2,7 +2,7 @@
 // jumps from one moment to the next, so no real time passes.
 //
 // Actions that are due at the same moment run in the order in which they were added.
-import type { Cancel, Millis } from '@halley/model'
+import type { Cancel, Millis } from '@halley/basics'
 import { Queue } from '../queue.ts'
 
 export type Action = () => void

@@ -27,5 +27,5 @@ export function withCaches(handle: Handle): Handle {
   }
 }
 
-/** The events that may use the cache, as in interfaces/library/src/driver/handlers/cached.ts. */
+/** The events that may use the cache, as in node/node/src/driver/handlers/cached.ts. */
 const EVENTS: ReadonlySet<string> = new Set(['get', 'message', 'answer', 'timer'])

@@ -2,7 +2,7 @@
 //
 // The wall clock is wrong by some seconds, and a fault may set it. The monotonic clock is never
 // set. Both drift.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 
 export interface ClockOptions {
   /** Milliseconds by which the wall clock is ahead of the world's time. */

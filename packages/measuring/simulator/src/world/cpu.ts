@@ -1,7 +1,7 @@
 // The CPU of a simulated machine of limited speed. It runs one job at a time, in the order of
 // arrival, and each job charges what it has cost. Machines have none by default, and are then
 // infinitely fast.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 import { Queue } from '../queue.ts'
 import type { Action, Agenda } from './agenda.ts'
 

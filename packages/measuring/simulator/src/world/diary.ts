@@ -1,7 +1,8 @@
 // The test object `diary` (programs.ts) changes its timers, its lifetime and its quorum at random,
 // and notes each change in its state. Its onMerge unites the notes. So the state says which values
 // each part may have, whatever a node keeps to decide that (../check/parts.ts).
-import { createPrng, type Millis, type Prng, type Value } from '@halley/model'
+import { createPrng, type Millis, type Prng } from '@halley/basics'
+import type { Value } from '@halley/model'
 
 /** The timer `soon` falls due during a run, and `late` does not. */
 export const PARTS = ['soon', 'late', 'lifetime', 'quorum'] as const

@@ -3,7 +3,6 @@
 // anti-entropy, and the timers by the time when they are due. A node reads both in pages. Each
 // entry is encoded and decoded as on a real disk.
 
-import type { Effect, Input } from '@halley/cores'
 import {
   compareBits64,
   compareTimerEntries,
@@ -20,6 +19,7 @@ import {
   type TimerEntry,
   timerEntryKey
 } from '@halley/model'
+import type { Effect, Input } from '@halley/node/cores'
 
 type Listing = Extract<Effect, { type: 'storage.list' }>['listing']
 type KeyPage = Extract<Input, { type: 'storage.listed' }>['page']

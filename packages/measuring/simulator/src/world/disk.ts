@@ -7,6 +7,15 @@
 //
 // Faults make the disk slow, hung, full or broken, and damage copies.
 
+import type { Cancel, Millis, Prng } from '@halley/basics'
+import {
+  EMPTY_RECORD,
+  type Key,
+  type Membership,
+  mergeToFit,
+  type NodeId,
+  type ObjectRecord
+} from '@halley/model'
 import {
   type Effect,
   type Input,
@@ -14,18 +23,7 @@ import {
   type StoredSources,
   type StoredVersions,
   withoutMembers
-} from '@halley/cores'
-import {
-  type Cancel,
-  EMPTY_RECORD,
-  type Key,
-  type Membership,
-  type Millis,
-  mergeToFit,
-  type NodeId,
-  type ObjectRecord,
-  type Prng
-} from '@halley/model'
+} from '@halley/node/cores'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { Hang } from './hang.ts'

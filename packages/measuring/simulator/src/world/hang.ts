@@ -1,8 +1,8 @@
 // The fault by which a simulated disk or sandbox hangs: it completes nothing until the fault ends.
 // It also stands in for the driver's watchdogs, which tell a real node of that.
 
-import { DISK_HANGS_MS } from '@halley/cores'
-import type { Cancel } from '@halley/model'
+import type { Cancel } from '@halley/basics'
+import { DISK_HANGS_MS } from '@halley/node/cores'
 import type { Agenda } from './agenda.ts'
 
 export class Hang {

@@ -4,6 +4,14 @@
 // then starts again on the same disk. While the node is stalled, as by swapping or garbage
 // collection, its inputs wait. They also wait for the CPU, if the machine has one (cpu.ts).
 
+import type { Deadline, Millis } from '@halley/basics'
+import {
+  type Actor,
+  actorOfStart,
+  type Coordinate,
+  type IndexEntry,
+  type NodeId
+} from '@halley/model'
 import {
   type ClientInput,
   type CreationFacts,
@@ -16,17 +24,8 @@ import {
   type PeerVersions,
   type RingStart,
   type Way
-} from '@halley/cores'
-import { Order } from '@halley/cores/raft'
-import {
-  type Actor,
-  actorOfStart,
-  type Coordinate,
-  type Deadline,
-  type IndexEntry,
-  type Millis,
-  type NodeId
-} from '@halley/model'
+} from '@halley/node/cores'
+import { Order } from '@halley/order/core'
 import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
 import type { Cpu } from './cpu.ts'

@@ -1,6 +1,6 @@
 // The simulator's latency distribution: usually near the minimum, sometimes much longer. Only
 // additions and multiplications are used, so that every machine draws exactly the same numbers.
-import type { Millis, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
 
 export interface Latency {
   readonly leastMs: number

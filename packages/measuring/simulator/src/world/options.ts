@@ -1,5 +1,5 @@
 // The options of a simulated world, and their usual values.
-import { NODE_DEFAULTS, type NodeOptions } from '@halley/cores'
+import { NODE_DEFAULTS, type NodeOptions } from '@halley/node/cores'
 import type { DiskOptions } from './disk.ts'
 import { exactly, type Latency } from './latency.ts'
 import type { LinksOptions } from './network/links.ts'

@@ -1,8 +1,9 @@
 // The part of a simulated disk that holds the Raft logs and states of ordered objects: a sorted map
 // of what is durable.
 
-import type { OrderChange, OrderDisk } from '@halley/cores'
-import { SortedMap, type Span } from '@halley/model'
+import { SortedMap } from '@halley/basics'
+import type { Span } from '@halley/model'
+import type { OrderChange, OrderDisk } from '@halley/node/cores'
 
 /** Most scans end early, so they fetch this many keys at a time. */
 const CHUNK = 16

@@ -1,7 +1,8 @@
 // Simulates the world outside the cluster for the outboxes of ordered objects: the HTTP requests of
 // webhooks, and the lookups of classes. On a real node, the driver does this
-// (packages/interfaces/library/src/driver/outbox.ts).
+// (packages/node/node/src/driver/outbox.ts).
 
+import type { Key, NodeId } from '@halley/model'
 import type {
   ClassResult,
   Effect,
@@ -12,8 +13,7 @@ import type {
   ResponseEvent,
   Webhook,
   WebhookResult
-} from '@halley/cores'
-import type { Key, NodeId } from '@halley/model'
+} from '@halley/node/cores'
 
 export interface Outside {
   /** Plays the destination of a webhook. One that hangs never calls `done`. */

@@ -5,7 +5,6 @@
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
 
 import type { RowTransaction } from '@halley/class-model'
-import type { Effect, Input } from '@halley/cores'
 import {
   decodeValue,
   encodeValue,
@@ -16,6 +15,7 @@ import {
   type Tick,
   type Value
 } from '@halley/model'
+import type { Effect, Input } from '@halley/node/cores'
 import { EPOCH_MS } from './clock.ts'
 import { diaryHandlers } from './diary.ts'
 

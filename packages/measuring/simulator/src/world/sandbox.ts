@@ -5,19 +5,18 @@
 // runs in no time, and the world then waits as long as a handler would take.
 // packages/measuring/testing puts the real sandbox in its place.
 
+import { defined, type Prng } from '@halley/basics'
 import { RowTransaction } from '@halley/class-model'
-import type { Effect } from '@halley/cores'
 import {
   ChangedAttachments,
   decodeValue,
-  defined,
   type EncodedValue,
   encodeValue,
   NO_USAGE,
   type NodeId,
-  type Prng,
   type Value
 } from '@halley/model'
+import type { Effect } from '@halley/node/cores'
 import { ORDERED_PROGRAMS } from '../ordered/programs.ts'
 import type { Agenda } from './agenda.ts'
 import type { Host } from './host.ts'

@@ -1,5 +1,7 @@
 // The trace: everything that happened in a simulated run, in order. The checkers know nothing else
 // of the run. trace-text.ts writes it as text.
+
+import type { Millis } from '@halley/basics'
 import type {
   Actor,
   ClientRequest,
@@ -8,7 +10,6 @@ import type {
   Key,
   Member,
   Message,
-  Millis,
   NodeId,
   ObjectRecord,
   Tick,

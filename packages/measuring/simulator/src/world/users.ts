@@ -2,14 +2,9 @@
 // the real format (dht/request-path/src/request/proofs.ts). But a hash stands in for the signature:
 // the simulator tests what the cores do with a proof, not the cryptography.
 
-import { proofOf, type Verdict, type Verifier } from '@halley/cores'
-import {
-  type ClientRequest,
-  type Millis,
-  type SignedEntry,
-  sha256,
-  signedText
-} from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type ClientRequest, type SignedEntry, sha256, signedText } from '@halley/model'
+import { proofOf, type Verdict, type Verifier } from '@halley/node/cores'
 
 const CLUSTER = 'simulated'
 

@@ -2,7 +2,7 @@
 // sandbox.
 //
 // A node's logic is a state machine that returns effects, such as "send this" or "store that". The
-// world does for the nodes what packages/interfaces/library/src/driver/driver.ts does on a real
+// world does for the nodes what packages/node/node/src/driver/driver.ts does on a real
 // machine: it executes their effects, and returns the outcomes as inputs. Time is virtual, and all
 // randomness comes from one seed. The world does not judge: it writes a trace, which the checkers
 // read.
@@ -16,6 +16,18 @@
 //                copies, and `votes` runs their vote on N, R and W
 //   outside      answers the webhooks, HTTP requests and class lookups of ordered objects
 
+import { createPrng, type Millis, type Prng } from '@halley/basics'
+import {
+  type ClientRequest,
+  type ClientResponse,
+  decodeMessage,
+  encodeMessage,
+  type GetRequest,
+  type Key,
+  type Message,
+  type NodeId,
+  sha256
+} from '@halley/model'
 import {
   type ClassResult,
   type CreationFacts,
@@ -29,21 +41,7 @@ import {
   type RingStart,
   ringStatusOf,
   type WatchCursor
-} from '@halley/cores'
-import {
-  type ClientRequest,
-  type ClientResponse,
-  createPrng,
-  decodeMessage,
-  encodeMessage,
-  type GetRequest,
-  type Key,
-  type Message,
-  type Millis,
-  type NodeId,
-  type Prng,
-  sha256
-} from '@halley/model'
+} from '@halley/node/cores'
 import { Agenda } from './agenda.ts'
 import { withCaches } from './caches.ts'
 import { Clock, type ClockOptions } from './clock.ts'

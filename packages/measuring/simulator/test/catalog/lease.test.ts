@@ -70,8 +70,8 @@ for (const [what, check, find, replace] of FAULTS)
   test(`a node that ${what} is caught`, async () => {
     assert.equal(SOURCE.split(find).length, 2, 'the text is in the source exactly once')
     const faulty = SOURCE.replace(find, replace).replace(
-      '@halley/model',
-      import.meta.resolve('@halley/model')
+      '@halley/basics',
+      import.meta.resolve('@halley/basics')
     )
     const planted: { Lease: typeof Lease } = await import(
       `data:text/javascript,${encodeURIComponent(stripTypeScriptTypes(faulty))}`

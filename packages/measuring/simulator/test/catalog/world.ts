@@ -1,8 +1,9 @@
 // A seeded world for the lease on the catalog: nodes serve calls and deploy, while they are cut
 // off, paused, suspended and restarted, and their clocks drift and jump. The catalog itself is a
 // linearizable counter here; the worlds of `--ordered` check that Raft provides one.
+
+import { createPrng, type Millis, type Prng } from '@halley/basics'
 import type { Lease, LeaseEffect, LeaseInit, LeaseTime, Spreading } from '@halley/class-model'
-import { createPrng, type Millis, type Prng } from '@halley/model'
 import { Agenda } from '../../src/world/agenda.ts'
 
 export type Build = (init: LeaseInit) => Lease

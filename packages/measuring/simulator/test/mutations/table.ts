@@ -1,6 +1,6 @@
 // Faults that are planted into the packages under test. Each replaces one piece of their source.
 // The simulator has to catch every fault within 1,000 seeds.
-import type { Way } from '@halley/cores'
+import type { Way } from '@halley/node/cores'
 
 export interface Mutation {
   /** The way of a request that the fault lies on, if it lies on only one. */
@@ -587,7 +587,7 @@ const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'leaves the ring without handing over its copies',
     caughtBy: 'checked-while-a-home-was-ahead.txt',
-    file: 'interfaces/cores/src/node.ts',
+    file: 'node/node/src/cores/node.ts',
     find: 'this.#replication.vacate(this.#now) + this.#objects.size',
     replace: '0'
   },
@@ -1337,7 +1337,7 @@ export const OPEN_NETWORK: readonly Mutation[] = [
   {
     what: 'never ends the tenure of a former home',
     caughtBy: 'a node that once had a copy cannot write over a guard later',
-    file: 'dht/model/src/tenures.ts',
+    file: 'dht/membership/src/peers/tenures.ts',
     find: '.filter(isSteady).length >= n',
     replace: '.filter(isSteady).length > n'
   },

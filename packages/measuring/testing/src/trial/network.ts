@@ -1,7 +1,8 @@
 // A stub network for a trial, which runs one event without a node (run-event.ts). It answers a
 // handler's network calls as a single node would. Calls are validated as at a real node
 // (objects/calls.ts). Other keys are empty until the handler puts something there.
-import { defined, type Value } from '@halley/model'
+import { defined } from '@halley/basics'
+import type { Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
 import type {
   Call,

@@ -7,11 +7,10 @@ import {
   encodeValue,
   HIGHEST_OBJECT_LIMITS,
   PLAIN_VALUE_BYTES,
-  RULES,
-  type Value,
-  withRules
+  type Value
 } from '@halley/model'
 import type { Failed, Sandbox, StoredOutcome } from '@halley/sandbox'
+import { RULES, withRules } from '@halley/sandbox/rules'
 import type { JournalEntry } from 'halley'
 import { NODE } from './network.ts'
 import { trialLimits } from './run-event.ts'

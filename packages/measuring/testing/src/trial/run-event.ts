@@ -5,6 +5,7 @@
 // and value. Then the handler runs.
 
 import type { Warning } from '@halley/aso/lint'
+import { defined } from '@halley/basics'
 import { wallMs } from '@halley/clock'
 import {
   CLASS_BYTES,
@@ -12,7 +13,6 @@ import {
   classNameOf,
   codeLimits,
   DEPLOYED_CLASS_BYTES,
-  defined,
   deployedSandboxLimits,
   encodeValue,
   HIGHEST_OBJECT_LIMITS,
@@ -21,14 +21,13 @@ import {
   isPlainObject,
   loweredSandboxLimits,
   lowerLimits,
-  misspeltCode,
   OBJECT_LIMITS,
   type ObjectLimits,
   sandboxLimits,
   toJson,
   type Value
 } from '@halley/model'
-import { timersFull } from '@halley/objects'
+import { misspeltCode, timersFull } from '@halley/objects'
 import type {
   EventType,
   Failed,

@@ -13,7 +13,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { operationsOf } from './operations.ts'
 import { MOMENTS, type Moment, type Played, play, SIDES, type Step } from './play.ts'
 import { crossingsOf, deletionsAfterDeploys, groupsOf, ordersOf, stepsAt } from './scripts.ts'

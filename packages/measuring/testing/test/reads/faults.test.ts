@@ -24,7 +24,7 @@ for (const seed of [1, 2, 3, 4, 5, 6])
 const PLANTED = [
   {
     what: 'reuses the response to a read for half a second',
-    file: 'interfaces/cores/src/ordered.ts',
+    file: 'node/node/src/cores/ordered.ts',
     find: 'read.id, response, now())',
     replace:
       'read.id, ((this.kept ??= {})[read.key + Math.floor(now() / 500)] ??= response), now())',

@@ -3,7 +3,7 @@
 // packages/measuring/testing/test/reads/faults-worker.ts 1 500
 import assert from 'node:assert/strict'
 import { readObject } from '@halley/aso'
-import { createPrng } from '@halley/model'
+import { createPrng } from '@halley/basics'
 import { createTestNetwork, type TestNode } from '../../src/index.ts'
 import type Cell from './cell.ts'
 import type { Draw } from './cell.ts'

@@ -9,7 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { declaredRules, RULES, sha256 } from '@halley/model'
+import { sha256 } from '@halley/model'
+import { declaredRules, RULES } from '@halley/sandbox/rules'
 
 const RECORDING = join(import.meta.dirname, 'old-workflows.json.gz')
 const bundles: Record<string, string> = JSON.parse(gunzipSync(readFileSync(RECORDING)).toString())

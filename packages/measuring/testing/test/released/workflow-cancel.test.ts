@@ -2,7 +2,7 @@
 // cleanup runs without being declared, whatever the run was waiting for.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { RULES } from '@halley/model'
+import { RULES } from '@halley/sandbox/rules'
 import { cancelAtEveryStep } from '../payments.ts'
 import { startFlow as startAnyFlow } from '../workflow-network.ts'
 import { under } from './old-workflows.ts'

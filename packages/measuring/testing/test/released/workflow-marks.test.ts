@@ -2,8 +2,9 @@
 // `Promise` for them. Such stored code must mean what it means in Node.js.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { deployedSandboxLimits, HIGHEST_OBJECT_LIMITS, RULES } from '@halley/model'
+import { deployedSandboxLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import { createSandbox } from '@halley/sandbox'
+import { RULES } from '@halley/sandbox/rules'
 import { classCode } from '../../../../../test/support/class-code.ts'
 import { replayJournal } from '../../src/trial/replay.ts'
 import { startFlow } from '../workflow-network.ts'

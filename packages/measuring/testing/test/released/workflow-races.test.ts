@@ -2,7 +2,7 @@
 // other promises.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RULES } from '@halley/model'
+import { RULES } from '@halley/sandbox/rules'
 import { startFlow } from '../workflow-network.ts'
 import { under } from './old-workflows.ts'
 

@@ -1,9 +1,9 @@
 // Bundles an object's files and packages into one module, with esbuild.
 //
-//   // halley bundle of class Seats       the header (packages/dht/model/src/bundle.ts)
+//   // halley bundle of class Seats       the header (packages/dht/model/src/record/bundle.ts)
 //   var Seats=class{…};export{…};         the code, with its names but without spaces
 //   // halley rules: 2                    the revision of the sandbox's rules, if it has the next
-//                                         line (packages/dht/model/src/rules.ts)
+//                                         line (sandbox/src/rules.ts)
 //   // halley globals: intl               the globals that it asks the sandbox for, if any
 //   // halley warning: …                  what a deploy reports, if anything
 //   //# sourceMappingURL=data:…           the places in the author's files, for errors
@@ -21,11 +21,10 @@ import {
   globalsLine,
   IMPLIED_RULES_LINE,
   limitsLine,
-  linkScript,
-  RULES,
-  warningLines,
-  withRules
+  warningLines
 } from '@halley/model'
+import { linkScript } from '@halley/sandbox/link'
+import { RULES, withRules } from '@halley/sandbox/rules'
 import type { BuildFailure, Loader, Message, PluginBuild } from 'esbuild'
 import MagicString from 'magic-string'
 import { compileClass } from '../classes/compile.ts'

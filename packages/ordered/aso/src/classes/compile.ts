@@ -6,8 +6,9 @@
 // The entry exports `adapt(Class, "Seats", { book: … }, fields)`. With `fields.isShared`,
 // onUpgrade's `this` and `previous` share their objects (previous.ts).
 
-import { type ClassLimits, misspeltHandler, REPLICATION_OPTIONS } from '@halley/model'
-import { unknownName } from '@halley/model/spelling'
+import { unknownName } from '@halley/basics/spelling'
+import type { ClassLimits } from '@halley/model'
+import { misspeltHandler, REPLICATION_OPTIONS } from '@halley/objects'
 import type { Sources } from '../bundle/sources.ts'
 import { keyOf } from '../syntax/tree.ts'
 import { ArgumentChecks } from './arguments.ts'

@@ -5,7 +5,7 @@
 // are looked up in what it was compiled from, or in its declarations (compiled.ts).
 
 import type { Class, ClassMethod, Node } from '@babel/types'
-import { HANDLERS } from '@halley/model/spelling'
+import { HANDLER_NAMES } from '@halley/objects'
 import type { Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript, packageOf } from '../files.ts'
@@ -52,7 +52,7 @@ export async function publicMethods(
     levels.push(await levelOf(declarer, modules.slice(0, at), sources, isStatic))
   const found: PublicMethod[] = []
   // The nearest class that has a member of a name decides about it. Handlers are never public.
-  const taken = new Set(HANDLERS)
+  const taken = new Set(HANDLER_NAMES)
   for (const [at, level] of levels.entries()) {
     const { declarer } = level
     const { path, name: file } = declarer.module

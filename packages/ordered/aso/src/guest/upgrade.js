@@ -17,7 +17,7 @@
 // migrations.
 //
 // This module is also linked into stored bundles (../old-data/construction.ts), so it follows the
-// rules of dht/model/src/link.ts.
+// rules of sandbox/src/link.ts.
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */
 import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'
 import {

@@ -2,8 +2,9 @@
 // and upgrade their state as new bundles do. The patch appends the current `onUpgrade`
 // (../guest/upgrade.js) to the bundle's text.
 
-import { linkScript, meaningOf } from '@halley/model'
+import { meaningOf } from '@halley/model'
 import { hasMigrations, TRIAL_PAYLOAD } from '@halley/objects'
+import { linkScript } from '@halley/sandbox/link'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 

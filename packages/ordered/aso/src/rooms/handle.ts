@@ -1,7 +1,7 @@
 // A client's handle on a room, which `node.room` returns in the library and the test network, and
 // `client.room` in the client. Each of these three supplies a RoomTransport. The handle keeps the
 // list of peers, and joins again when its connection is lost. It runs in browsers, too.
-import { type Failed, recoveryOf } from '@halley/model/recovery'
+import { type Failed, recoveryOf } from '../recovery.ts'
 import { type AnyClass, type Remote, remote } from '../remote.ts'
 import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
 

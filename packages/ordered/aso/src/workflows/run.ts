@@ -3,9 +3,10 @@
 // share this file, so it runs in browsers, too.
 // The journal records the run's inputs, each as an entry. Cleanup is code that continues after a
 // cancellation.
+
+import { type OptionNames, unknownOption } from '@halley/basics/spelling'
 import { retry } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
-import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import { ORIGIN, type Remote, type Watched } from '../remote.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: stands for any async function

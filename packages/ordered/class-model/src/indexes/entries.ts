@@ -5,6 +5,7 @@
 // (keys.ts). Its value holds the instance's expiry time, the full id if the position has only a
 // shortened one, and the fields that the definition lists in `with`.
 
+import type { Millis } from '@halley/basics'
 import {
   type Attachment,
   contentOf,
@@ -15,7 +16,6 @@ import {
   isPlainObject,
   KEY_BYTES,
   keyText,
-  type Millis,
   ModelError,
   Reader,
   sha256,

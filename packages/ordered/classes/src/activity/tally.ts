@@ -5,8 +5,9 @@
 // Memory is bounded whatever the code throws: texts are truncated, one line of code has only a few
 // groups of failures, and a class drops its least recent group.
 
+import { LruMap } from '@halley/basics'
 import { bucketOf, TIMING_BOUNDS } from '@halley/local-client'
-import { type Failure, LruMap } from '@halley/model'
+import type { Failure } from '@halley/model'
 import type { FailureGroup, MethodSummary } from './api.ts'
 
 export interface MethodCounts {

@@ -6,6 +6,8 @@
 // `call-existing` may not. `visit` is like `call`, but tells a workflow's run that the caller is a
 // visitor.
 
+import { defined, LruMap, type Rate, TokenBucket } from '@halley/basics'
+import { markUndefined } from '@halley/class-model/arguments'
 import {
   abortable,
   checked,
@@ -22,18 +24,13 @@ import {
   DECODER,
   decodeBoxed,
   decoderOf,
-  defined,
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
   HTTP_METHOD,
   instanceKey,
-  LruMap,
-  markUndefined,
-  type Rate,
   type Source,
   sourceOf,
-  TokenBucket,
   type Value
 } from '@halley/model'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'

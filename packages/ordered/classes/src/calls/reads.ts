@@ -1,5 +1,5 @@
 // Follows what a watched method or query function has read of other instances
-// (dht/model/src/reads.ts). The watcher's node watches each read like any method, and runs the
+// (dht/objects/src/read-requests.ts). The watcher's node watches each read like any method, and runs the
 // reader again when one gives another result than the reader has seen.
 
 import { HalleyError, type MethodChange, readsThrough } from '@halley/local-client'
@@ -10,14 +10,16 @@ import {
   type Failure,
   type InstanceRead,
   priceOfWork,
-  type ReadTarget,
-  requestOfRead,
-  type SeenRead,
-  seenRead,
-  versionToRetry
+  type SeenRead
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import { READ_STEPS } from '@halley/objects'
+import {
+  READ_STEPS,
+  type ReadTarget,
+  requestOfRead,
+  seenRead,
+  versionToRetry
+} from '@halley/objects'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { latestOf, targetOf } from '../classes/record.ts'
@@ -45,7 +47,7 @@ export class InstanceReads {
 
   /**
    * For a query function. The reads of a method begin at its leader
-   * (interfaces/cores/src/ordered.ts).
+   * (node/node/src/cores/ordered.ts).
    */
   async read(read: InstanceRead, object: string): Promise<ClientResponse> {
     const found = await receiverOf(this.#catalog, read.key)

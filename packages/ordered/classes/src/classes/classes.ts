@@ -14,6 +14,7 @@
 //   stragglers   upgrades this node's own copies that a sweep could not see
 //   shapes       checks that a query's code can read the index entries of all versions
 
+import { LruMap } from '@halley/basics'
 import { parseIndexDefinitions } from '@halley/class-model'
 import { checked, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
@@ -24,16 +25,14 @@ import {
   encodeValue,
   type Failure,
   isWorkflow,
-  LruMap,
   mergeTimers,
-  misspeltCode,
   parseClassName,
   sha256,
   type Timer,
   VALUE_BYTES,
   withoutWarnings
 } from '@halley/model'
-import { type ClassGuard, hasMigrations } from '@halley/objects'
+import { type ClassGuard, hasMigrations, misspeltCode } from '@halley/objects'
 import type { ClassResult, QueryLetter } from '@halley/order'
 import { Calls } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'

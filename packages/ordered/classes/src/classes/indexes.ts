@@ -15,6 +15,7 @@
 //                replace the stored index entirely
 
 import { randomBytes } from 'node:crypto'
+import { unknownName } from '@halley/basics/spelling'
 import {
   declaredTypes,
   INDEX_LIMITS,
@@ -29,7 +30,6 @@ import {
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import { CodedError, isPlainObject, meaningOf, parseClassName } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
-import { unknownName } from '@halley/model/spelling'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/order'
 import type { VersionView } from './api.ts'
 import { type Catalog, usable } from './catalog.ts'

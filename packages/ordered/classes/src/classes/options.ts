@@ -1,7 +1,8 @@
 // The options of the methods of `node.classes`. If a misspelt `dryRun` were ignored, the class
 // would be deployed.
+
+import type { OptionNames } from '@halley/basics/spelling'
 import { OWNERSHIP, refuseUnknown } from '@halley/local-client'
-import type { OptionNames } from '@halley/model/spelling'
 import type { JoinOptions } from '../rooms/api.ts'
 import type { RunsOptions } from '../workflows/listing.ts'
 import type { ClassOptions, InstancesOptions, TryUpgradeOptions } from './api.ts'

@@ -8,6 +8,8 @@
 //
 //   proof            <public key>.<milliseconds since 1970>.<signature>
 //   what is signed   "halley owner 1 " and that time
+
+import { defined } from '@halley/basics'
 import {
   classOwnerText,
   HalleyError,
@@ -15,7 +17,7 @@ import {
   proveOwner,
   publicKeyFor
 } from '@halley/local-client'
-import { defined, RESERVED_PREFIX } from '@halley/model'
+import { RESERVED_PREFIX } from '@halley/model'
 import type { ClassCreator } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import type { ClassParts } from './parts.ts'

@@ -9,8 +9,9 @@
 // A version's `trial` is what its deploy observed when it upgraded copies of some instances. An
 // undo (`halley undo`) holds the calls while it restores data.
 
+import { defined } from '@halley/basics'
 import { HalleyError, invalidRequest } from '@halley/local-client'
-import { type ClassVersion, defined, isInShare, sha256, stubOf } from '@halley/model'
+import { type ClassVersion, isInShare, sha256, stubOf } from '@halley/model'
 import type { ClassView, FailedUpgrade, Migrating, VersionView } from './api.ts'
 
 export interface ClassRecord

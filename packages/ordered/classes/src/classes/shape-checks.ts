@@ -4,7 +4,8 @@
 // `missing` has the values of added fields that the reader must fill in, and `isPresumed` says that
 // the fit rests on a sample of upgrades.
 
-import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
+import { LruMap } from '@halley/basics'
+import { type ClassVersion, decodeValue, FieldReader, type Value } from '@halley/model'
 import { upgradeNotesOf } from '../old-data/upgrade-notes.ts'
 import type { VersionView } from './api.ts'
 import { tried } from './changes.ts'

@@ -9,6 +9,7 @@
 // Before an upgrade, the node learns the fields of both versions from a trial: a run of each
 // constructor that has no effects.
 import { withCurrentUpgrade } from '@halley/aso/construction'
+import { interned, LruMap } from '@halley/basics'
 import { mentionsUnique } from '@halley/class-model'
 import { HalleyError, unlessFails, unlessUnmet } from '@halley/local-client'
 import {
@@ -17,8 +18,6 @@ import {
   CodedError,
   DEPLOYED_CLASS_BYTES,
   type Failure,
-  interned,
-  LruMap,
   NO_USAGE,
   parseStub,
   RESERVED_PREFIX,

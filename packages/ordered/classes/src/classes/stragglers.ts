@@ -18,7 +18,9 @@
 // `removed` after it. Its rollout is that state, with the latest version and the share of instances
 // that get it. A copy is outdated if the version in its stub is below its target under that
 // rollout.
-import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { CodedError, type Key, type ObjectRecord, parseStub } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { Catalog, Records } from './catalog.ts'
 import { type ClassParts, type ScannedPage, scan } from './parts.ts'

@@ -1,9 +1,10 @@
 // Describes what an upgrade has done to the copy of an instance: to its fields and rows, and the
 // timers and sends that it has caused.
+
+import { defined } from '@halley/basics'
 import {
   BOOKKEEPING_FIELD,
   decodeValue,
-  defined,
   type EncodedValue,
   isPlainObject,
   keyText,

@@ -4,8 +4,10 @@
 //
 // Only the nodes that store the catalog may note that (../classes/guard.ts). Until one has, nobody
 // can change the class on an open network.
+
+import { defined } from '@halley/basics'
 import { unlessFails } from '@halley/local-client'
-import { CodedError, defined } from '@halley/model'
+import { CodedError } from '@halley/model'
 import type { Catalog } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf, takesCalls } from '../classes/record.ts'

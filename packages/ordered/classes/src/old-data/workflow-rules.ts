@@ -1,4 +1,4 @@
-// Keeps a deploy from changing the rules of a workflow unnoticed (dht/model/src/rules.ts).
+// Keeps a deploy from changing the rules of a workflow unnoticed (sandbox/src/rules.ts).
 //
 // A stored version may have the rules of 0.3 or 0.4, which run the steps in a `catch` or `finally`
 // block after a cancellation. Today's rules run them only inside `comet.cleanup`, so the same
@@ -6,7 +6,8 @@
 // rollback needs no confirmation.
 
 import { HalleyError } from '@halley/local-client'
-import { declaredRules, hasImpliedRules, RULES, sha256 } from '@halley/model'
+import { hasImpliedRules, sha256 } from '@halley/model'
+import { declaredRules, RULES } from '@halley/sandbox/rules'
 import { type ClassRecord, servingVersionsOf, takesCalls } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
 

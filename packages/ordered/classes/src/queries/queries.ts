@@ -11,6 +11,7 @@
 //   blocked       an index that is built, but cannot answer until outdated instances are upgraded.
 //                 Its error is INDEX_BUILDING too
 
+import { markUndefined } from '@halley/class-model/arguments'
 import {
   abortable,
   callerOf,
@@ -27,17 +28,22 @@ import {
   type Caller,
   decoderOf,
   type Failure,
-  markUndefined,
   meaningOf,
   parseClassName,
   priceOfWork,
-  seenRead,
   sha256,
   VALUE_ONLY,
   type Value
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import { nestedRead, OPEN_NETWORK, type ReadCall, resultOfRead, usageOfRead } from '@halley/objects'
+import {
+  nestedRead,
+  OPEN_NETWORK,
+  type ReadCall,
+  resultOfRead,
+  seenRead,
+  usageOfRead
+} from '@halley/objects'
 import { type InstanceReads, isSameError, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
 import { type Catalog, usable } from '../classes/catalog.ts'

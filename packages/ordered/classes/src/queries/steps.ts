@@ -1,6 +1,8 @@
 // Answers a workflow's call of a query function. The run sends it as a message, so that it is
 // retried and its result journaled like that of any call. The inbox hands it here instead of to an
 // instance (ordered/order/src/outbox/inbox.ts).
+
+import { unmarkUndefined } from '@halley/class-model/arguments'
 import {
   CodedError,
   checkAnswer,
@@ -8,7 +10,6 @@ import {
   encodeValue,
   RUN_QUERY,
   SEND_BYTES,
-  unmarkUndefined,
   type Value
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'

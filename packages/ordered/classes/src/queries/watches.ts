@@ -11,7 +11,9 @@
 // A watch is due when an index that it has read may have changed. It first repeats its queries, and
 // runs the function only if an answer differs. It also runs when an instance that it has read gives
 // another result. A function that reads the clock, or has failed, runs at intervals too.
-import { type Caller, defined, type Millis, type SeenRead } from '@halley/model'
+
+import { defined, type Millis } from '@halley/basics'
+import type { Caller, SeenRead } from '@halley/model'
 import { FollowedReads, type InstanceReads } from '../calls/reads.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { ClassParts } from '../classes/parts.ts'

@@ -14,8 +14,9 @@
 // A check is sent as an emit. An emit cannot write, so the error METHOD_WRITES means that `onJoin`
 // has admitted the client.
 import { HalleyError } from '@halley/local-client'
-import { type ClassVersion, hasReads, meaningOf, type SeenRead, seenRead } from '@halley/model'
+import { type ClassVersion, hasReads, meaningOf, type SeenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
+import { seenRead } from '@halley/objects'
 import type { Reader } from '../calls/reads.ts'
 import { takesCalls, targetOf } from '../classes/record.ts'
 import type { Connection } from './connection.ts'

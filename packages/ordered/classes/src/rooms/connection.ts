@@ -7,7 +7,10 @@
 // An emit is a call without a response or a retry. A presence is the value that the other
 // connections of the room see of this one. When rooms.ts joins the room, it sets `key`, the
 // instance's, and `hasGrace`: whether the room keeps the seat of a lost connection for a while.
+
+import { VOLATILE_CLAIMS } from '@halley/aso/recovery'
 import type { RoomError, RoomUpdate } from '@halley/aso/room'
+import { type Rate, TokenBucket } from '@halley/basics'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { checked, encodeCall, HalleyError } from '@halley/local-client'
 import {
@@ -15,12 +18,9 @@ import {
   type EncodedValue,
   encodeValue,
   type Key,
-  type Rate,
   type ResultDecoder,
-  TokenBucket,
   type Value
 } from '@halley/model'
-import { VOLATILE_CLAIMS } from '@halley/model/recovery'
 import type { CallOptions, CallResult } from '../classes/api.ts'
 import type { JoinOptions, RoomConnection, RoomListener } from './api.ts'
 import type { RoomParts } from './parts.ts'

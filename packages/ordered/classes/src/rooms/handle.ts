@@ -1,9 +1,10 @@
 // `node.room`: connects the generic handle of a room (ordered/aso/src/rooms/handle.ts) to this
 // node, which opens its connections.
+
+import { recoveryPauseMs } from '@halley/aso/recovery'
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
 import { checkOptions, HalleyError } from '@halley/local-client'
 import type { Value } from '@halley/model'
-import { recoveryPauseMs } from '@halley/model/recovery'
 import { backoffMs } from '@halley/model/retries'
 import type { Classes } from '../classes/api.ts'
 import { objectOf } from '../classes/object.ts'

@@ -1,12 +1,11 @@
 // The peers of one room (its visible connections, with their presence), as a gateway has heard of
 // them. All its clients share them.
 import type { Peer, RoomUpdate } from '@halley/aso/room'
+import { defined, type Millis } from '@halley/basics'
 import { ROOM_LIMITS } from '@halley/class-model'
 import {
   decodeResult,
-  defined,
   type EncodedValue,
-  type Millis,
   unlessInvalid,
   type Value,
   withinSize

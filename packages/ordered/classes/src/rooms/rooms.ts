@@ -7,6 +7,7 @@
 // back with `waits`: that connection never joins, and ends as `lost` after such a change, so that
 // the client tries again.
 import type { RoomHandle } from '@halley/aso/room'
+import { defined, LruMap, type Rate, TokenBucket } from '@halley/basics'
 import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
 import {
   type CallOptions,
@@ -16,17 +17,13 @@ import {
   HalleyError
 } from '@halley/local-client'
 import {
-  defined,
   instanceKey,
   JOIN_METHOD,
   type Key,
-  LruMap,
   orderedKey,
-  type Rate,
   type SeenRead,
   type Source,
-  sourceOf,
-  TokenBucket
+  sourceOf
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { groupOf } from '@halley/order'

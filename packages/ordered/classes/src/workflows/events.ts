@@ -2,8 +2,9 @@
 // that never waits would fail the same event for ever. An event that fails through the author's
 // code therefore runs once more, with the failure in its state. That second run records that the
 // workflow has failed (sandbox/src/guest/workflows/run.js).
-import { encodeValue, type Failure, LATEST_RULES, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
+import { encodeValue, type Failure, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
+import { LATEST_RULES } from '@halley/sandbox/rules'
 import { fieldsOfRun, rulesFor, sourceUnder } from './rules.ts'
 
 type Outcomes = (Outcome | Waiting)[]

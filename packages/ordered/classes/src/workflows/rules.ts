@@ -1,18 +1,12 @@
-// Chooses the rules (the revision of the runtime's behaviour, packages/dht/model/src/rules.ts)
+// Chooses the rules (the revision of the runtime's behaviour, sandbox/src/rules.ts)
 // under which an event of a workflow's run executes. A journal replays only under the rules that
 // have written it. So a run keeps its rules until it restarts, whatever code it is resumed with.
 
 import type { RunStatus } from '@halley/aso/run'
-import {
-  declaredRules,
-  decodeBoxed,
-  type EncodedValue,
-  LruMap,
-  PLAIN_VALUE_BYTES,
-  RULES,
-  withRules
-} from '@halley/model'
+import { LruMap } from '@halley/basics'
+import { decodeBoxed, type EncodedValue, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation } from '@halley/objects'
+import { declaredRules, RULES, withRules } from '@halley/sandbox/rules'
 
 /**
  * Caches by the hash of the code, which may have megabytes: the rules that it declares, and the

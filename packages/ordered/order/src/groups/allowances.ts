@@ -9,7 +9,8 @@
 //
 // An allowance is the limit behind one error code, as a number. A node counts as equal to this one
 // until it has reported other allowances.
-import { LruMap, type NodeId } from '@halley/model'
+import { LruMap } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { list, pair, type TypeOf, text, whole } from '../wire/codec.ts'
 
 export const ALLOWANCES = list(pair(text(40), whole()), 64)

@@ -8,7 +8,8 @@
 //
 // The assignment depends only on the lists of all groups, and not on who is up or busy. Each leader
 // computes the same one without asking anybody, so groups do not move back and forth.
-import { type Millis, type NodeId, REPLICAS } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type NodeId, REPLICAS } from '@halley/model'
 import type { NodeParts, Site } from '../shared-parts.ts'
 
 type Lists = readonly (readonly NodeId[])[]

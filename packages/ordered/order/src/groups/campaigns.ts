@@ -3,7 +3,7 @@
 // After a restart, all groups need one. A thousand elections at once would delay each other's
 // messages until they time out, and begin again. So they take turns, and a group that a client
 // waits for skips the queue.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 
 /** A cluster with no more groups than this never waits. */
 const AT_ONCE = 64

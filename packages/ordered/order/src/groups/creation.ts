@@ -16,7 +16,8 @@
 // The node that generated the cluster's id, its maker, is asked first. The voters are the nodes
 // that the candidate knows (its electorate), those that a lookup of the first group finds, and
 // those that pledges name. Rounds count up from `boot`, which differs with each start of the node.
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
 import { GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'

@@ -1,5 +1,7 @@
 // Maps the key of an ordered object to its Raft group, by the key's hash.
-import { type Key, memoize, sha256 } from '@halley/model'
+
+import { memoize } from '@halley/basics'
+import { type Key, sha256 } from '@halley/model'
 
 /** Cached, because one request needs the hash several times, and busy objects get many requests. */
 const hashOf = memoize(8_192, (key: Key) => Number.parseInt(sha256(key).slice(0, 8), 16))

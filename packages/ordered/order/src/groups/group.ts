@@ -1,7 +1,8 @@
 // This node's member of one Raft group. While the node is the leader, the member also runs the
 // group's service, which serves objects, and its reconfiguration, which changes the members. After
 // a start, the messages of elections pass through a check for a rolled-back disk (probation.ts).
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import type { Pair } from '../disk/journal.ts'
 import { groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupStatus, Send } from '../group-messages.ts'

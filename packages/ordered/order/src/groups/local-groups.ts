@@ -10,7 +10,8 @@
 //
 // A group comes into being only when the cluster creates its groups, or by a recovery. An
 // invitation creates an empty member, which has no vote until the leader gives it one.
-import { LruMap, type Millis, type NodeId, StorageShares, sha256, under } from '@halley/model'
+import { LruMap, type Millis } from '@halley/basics'
+import { type NodeId, StorageShares, sha256, under } from '@halley/model'
 import { type Change, type Disk, Journal } from '../disk/journal.ts'
 import {
   FEW_GROUPS,

@@ -8,7 +8,8 @@
 // member also compares candidates, itself included, with the logs of all other members that answer.
 //
 // Each of these waits is short, since the members that have the entries may be gone for good.
-import type { Millis, NodeId } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import type { RaftTimes } from '../raft/leader.ts'
 import type { Position } from '../raft/messages.ts'
 import { isBehind } from '../raft/raft.ts'

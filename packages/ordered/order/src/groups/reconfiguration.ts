@@ -24,8 +24,9 @@
 //             leads only if no other can
 //   lost      a member whose state is gone, as its node reports with `vacant`
 
+import type { Millis } from '@halley/basics'
 import type { StalledPart } from '@halley/model'
-import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
+import { type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
 import {

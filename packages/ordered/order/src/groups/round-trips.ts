@@ -1,6 +1,7 @@
 // Adapts a Raft group to slow links: which nodes are too slow, and how long the election timeout
 // has to be. The round-trip times come from the node's latest measurements of its peers' clocks.
-import type { ClusterClocks, Millis, NodeId } from '@halley/model'
+import type { ClusterClocks, Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import type { RaftTimes } from '../raft/leader.ts'
 import { type MemberId, type Members, nodeOf, reachedByMajority } from '../raft/members.ts'
 

@@ -7,7 +7,9 @@
 //
 // The leader decides (reconfiguration.ts), because two members that stop together would each count
 // on the other.
-import { HANDOVER_AT_MOST_MS, type Millis, type NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { HANDOVER_AT_MOST_MS, type NodeId } from '@halley/model'
 import type { Send } from '../group-messages.ts'
 import { isMajority, isVoter, nodeOf } from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'

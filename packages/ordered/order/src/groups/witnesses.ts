@@ -13,7 +13,8 @@
 // If no witness has a member, the group is new, or all its members are down. Then only its creator
 // is believed, or a node on its preference list. For ten minutes after this node has first learned
 // of the groups, it takes any node for a possible creator (../order.ts).
-import { LruMap, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
+import { LruMap, type Millis } from '@halley/basics'
+import { type NodeId, TRANSITION_MS } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
 import type { Raft } from '../raft/raft.ts'

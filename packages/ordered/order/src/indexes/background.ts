@@ -1,7 +1,7 @@
 // Paces the background work on indexes (backfills, and the removal of dropped indexes) in all
 // groups that a node leads. One step runs at a time. The next waits until that step is committed,
 // and then as long again. So the work takes at most half of the time, and slows down under load.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 
 /**
  * Takes one step. If it has appended an entry, it calls `committed` afterwards, unless its term

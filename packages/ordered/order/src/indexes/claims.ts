@@ -27,7 +27,8 @@
 // - A node reads the catalog before it runs an unknown version with a unique index, so that the
 //   event's own leader knows the index.
 // - Responses come from the index and pass no mailbox, so two events cannot wait for each other.
-import { type Cancel, CountMap, Deadlines, type Failure, type Millis } from '@halley/model'
+import { type Cancel, CountMap, Deadlines, type Millis } from '@halley/basics'
+import type { Failure } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { GroupParts } from '../shared-parts.ts'
 import type { IndexAnswer, RivalsQuestion } from './format.ts'

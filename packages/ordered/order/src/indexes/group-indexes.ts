@@ -17,6 +17,7 @@
 // `store.seal()` appends the log entry in which calls are being batched, so that the view has their
 // objects. That runs `update`, which may drop a slot.
 
+import { LruMap, type Millis } from '@halley/basics'
 import {
   expiryOfEntry,
   INDEX_LIMITS,
@@ -33,8 +34,6 @@ import {
   type Failure,
   type Key,
   keyText,
-  LruMap,
-  type Millis,
   ModelError,
   orderedKey,
   parseStub,

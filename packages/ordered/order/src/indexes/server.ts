@@ -15,7 +15,9 @@
 // groups that it does not serve are reported as `missed`. A slot is one group's part of an index,
 // and its stamp is the position of the last log entry that may have changed it. A watch is a long
 // poll, which ends when a stamp differs from the one in the request.
-import type { Failure, Millis, NodeId } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Failure, NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
 import type { Service } from '../objects/service.ts'

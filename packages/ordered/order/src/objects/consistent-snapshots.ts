@@ -12,7 +12,8 @@
 // that is about to be replaced. Before that, an import raises the group's revisions. It asks for
 // that with the step `paused`, no lease, and the revision in hex as the id. All of this is in the
 // log, so it survives a change of the leader, and a copy of the disk has it too.
-import { type Millis, type Span, under } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type Span, under } from '@halley/model'
 import { addRemovals, type Change, type Pair } from '../disk/journal.ts'
 import { isLocalDamage, LOST, stored } from '../disk/layout.ts'
 import { OUTBOX_KEYS } from '../outbox/format.ts'

@@ -1,6 +1,8 @@
 // Cache of the decoded objects that a leader has used lately, so that a call need not read and
 // decode its instance.
-import { bareKey, type Key, LruMap, type Sibling, textKey, VALUE_BYTES } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { bareKey, type Key, type Sibling, textKey, VALUE_BYTES } from '@halley/model'
 import { KEYS } from './format.ts'
 
 /** The size of the caches of all groups together. Each may hold FEW_OBJECTS in any case. */

@@ -14,13 +14,14 @@
 //
 // Invariants: at most one attempt at a request is in progress. At most `WAITING_ATTEMPTS` wait for
 // any one event or receipt.
+
+import { TransitMap } from '@halley/basics'
 import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
   type Failure,
-  mayTakeEffect,
-  TransitMap
+  mayTakeEffect
 } from '@halley/model'
 import type { EventParts } from './parts.ts'
 import { type IdentifiedRequest, identify, isNotKept } from './receipts.ts'

@@ -18,7 +18,8 @@
 //
 // `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can
 // advance it.
-import type { ClusterClocks, Millis, NodeId } from '@halley/model'
+import type { ClusterClocks, Millis } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import {
   allVoters,
   type MemberId,

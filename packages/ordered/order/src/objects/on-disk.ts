@@ -3,13 +3,13 @@
 // last entry in a member's log, which may not have been committed. The parameter `cut` is the id of
 // a consistent snapshot (consistent-snapshots.ts).
 
+import type { Millis } from '@halley/basics'
 import { type RowPosition, spanOfExport } from '@halley/class-model'
 import {
   bareKey,
   EMPTY_RECORD,
   type Key,
   keyText,
-  type Millis,
   type ObjectRecord,
   orderedKey,
   revisionAt,

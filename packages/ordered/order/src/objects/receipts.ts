@@ -15,6 +15,8 @@
 // A request may be numbered within a session instead. The session then keeps its response, only
 // until the sender has it (sessions.ts). The responses below a session's `mark` may have been
 // dropped. A session that is full has `outgrown` its room, and continues with ordinary receipts.
+
+import { type Millis, type Mutable, memoize } from '@halley/basics'
 import {
   type Attempt,
   awaitsLateReply,
@@ -25,9 +27,6 @@ import {
   type Failure,
   idReused,
   isTemporary,
-  type Millis,
-  type Mutable,
-  memoize,
   NOT_THE_HANDLERS_FAULT,
   type Numbered,
   nameOfPredecessor,

@@ -3,7 +3,9 @@
 //
 // Invariant: a query is answered at most once. At the end of the term all open ones are redirected,
 // and any later answer is dropped.
-import { type Failure, TransitMap } from '@halley/model'
+
+import { TransitMap } from '@halley/basics'
+import type { Failure } from '@halley/model'
 import { failed, type Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
 import { ELSEWHERE } from './term.ts'

@@ -19,13 +19,13 @@
 // Each page names the revision that it shows. If that is not the one requested, the exporter begins
 // the object again.
 
+import type { Millis } from '@halley/basics'
 import { exportedRow, spanOfExport } from '@halley/class-model'
 import {
   type AttachmentChange,
   type Attachments,
   bareKey,
   ChangedAttachments,
-  type Millis,
   NO_ATTACHMENTS,
   ROWS_TABLE,
   type Sibling,

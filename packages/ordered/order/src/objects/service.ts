@@ -19,13 +19,9 @@
 //   2. Several calls can add their changes to one log entry, the open entry (open-entry.ts). The
 //      store's view does not show those changes yet. So `store.seal` appends that entry before any
 //      other kind of query, any tick and any heartbeat.
-import {
-  type ClientResponse,
-  type Failure,
-  type Millis,
-  type NodeId,
-  withoutSends
-} from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type ClientResponse, type Failure, type NodeId, withoutSends } from '@halley/model'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'

@@ -1,4 +1,4 @@
-// A session is one sender's series of numbered requests (dht/model/src/sessions.ts). This file
+// A session is one sender's series of numbered requests (dht/model/src/requests/sessions.ts). This file
 // keeps their responses until the sender has them, which receipts.ts uses in place of one receipt
 // for each request. Each request carries a mark: the sender needs no response below that number.
 //
@@ -15,7 +15,9 @@
 //
 // A session that outgrows its slots continues with ordinary receipts. A page without responses
 // records that, and is never replaced.
-import { type Caller, LruMap, type Numbered, type Source, sourceOf } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { type Caller, type Numbered, type Source, sourceOf } from '@halley/model'
 import { type Change, numberKey } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { hashedName, KEYS, PAGE } from './format.ts'

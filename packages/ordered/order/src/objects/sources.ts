@@ -2,7 +2,9 @@
 // a reference count, and objects name it by an id (format.ts has the keys). These keys sort before
 // the objects, so even a partial snapshot, from which a recovery may continue, has the code of all
 // its objects.
-import { type Code, idOfCode, LruMap, type Sibling } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { type Code, idOfCode, type Sibling } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { BYTES, CODE, HIGHEST_SUM, KEYS, readVersion } from './format.ts'
 import type { View } from './view.ts'

@@ -15,6 +15,7 @@
 // An object's "life" lasts from its creation to its deletion, and has the id `born`. Its
 // "attachments" are the keyed values that are stored beside its state, such as its rows.
 
+import type { Millis } from '@halley/basics'
 import { hasConnections, hasExportedRows } from '@halley/class-model'
 import {
   type Actor,
@@ -31,7 +32,6 @@ import {
   justBefore,
   type Key,
   keyText,
-  type Millis,
   NO_ATTACHMENTS,
   type ObjectRecord,
   orderedKey,

@@ -4,7 +4,7 @@
 //
 // Unlike the work on indexes (../indexes/background.ts), sweeps do not slow down under load,
 // because load is what makes the garbage.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 
 /** Appends at most one entry of removals, and returns how many keys it removes. */
 export type Sweep = () => number

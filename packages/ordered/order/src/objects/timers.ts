@@ -8,7 +8,9 @@
 //
 // The group's state has a key `w TIME KEY` for each object that has to be woken (format.ts), so a
 // pass scans these keys in order of time.
-import { type Key, keyText, type Millis, orderedKey, under } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Key, keyText, orderedKey, under } from '@halley/model'
 import { keyNumber, NUMBER_KEY_BYTES } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS } from './format.ts'

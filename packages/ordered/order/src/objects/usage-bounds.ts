@@ -1,7 +1,7 @@
 // Storage limits count all groups of a node together, and reading them all for each write would be
 // slow. So the node caches an upper bound of each sum: its last reading, plus what its leaders have
 // admitted since. A write that fits between the bound and the limit needs no reading.
-import { LruMap, type Millis } from '@halley/model'
+import { LruMap, type Millis } from '@halley/basics'
 
 /** One counter for each owner that has written lately, and one for all. */
 const COUNTERS = 1_024

@@ -4,7 +4,9 @@
 //
 // Invariants: no watch learns of a revision before that is committed. The polls are in the order of
 // their deadlines.
-import type { Key, Millis } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Key } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
 import { POLL_MS } from '../questions.ts'
 import type { ServiceParts } from './parts.ts'

@@ -11,14 +11,14 @@
 // not exist. The maker (`creator`) is the node that generated the cluster's id
 // (groups/creation.ts). The group set is the record that the groups were created, and says how many
 // there are. A query is a client's request, or any other question for a leader (../questions.ts).
+
+import { type Millis, TransitMap } from '@halley/basics'
 import {
   type Failure,
   type Key,
-  type Millis,
   mayTakeEffect,
   type NodeId,
   OUTCOME_UNKNOWN,
-  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'

@@ -6,7 +6,8 @@
 // stored with the log. So a node that has lost its disk answers, but not as that member. A member
 // is `current` if it answers and has the log, `behind` while it catches up, `silent` without an
 // answer, and `lost` if its node no longer has it.
-import { type Millis, type NodeId, revisionAt } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type NodeId, revisionAt } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, MemberState } from '../group-messages.ts'
 import type { Backlog } from '../outbox/format.ts'

@@ -7,7 +7,8 @@
 // answer. `wasTold` in the head says that the sender has learnt of the failure, and is not told of
 // it again. The leader keeps only an index in memory. If a method returns changes, the caller has
 // to put them into the next entry of the log.
-import { type Millis, under } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Readable } from '../objects/view.ts'

@@ -6,10 +6,11 @@
 //     └──► head ──► gathering ──► the end, or an error ──► the last part
 //                     ▲    │ a stream, after a pause
 //                     └── a part, until the sender has taken it
+
+import type { Millis } from '@halley/basics'
 import {
   BODY_BYTES,
   headerOf,
-  type Millis,
   type ResponseHead,
   type ResponsePart,
   type SendError,

@@ -14,6 +14,8 @@
 //                     its messages below this serial number
 //   M group key, J group   the same in a cluster with more than 256 groups, where a group's number
 //                          takes two bytes
+
+import type { Millis } from '@halley/basics'
 import {
   type EncodedValue,
   EXCHANGE_BYTES,
@@ -21,7 +23,6 @@ import {
   fromLegacyAnswer,
   fromLegacySendId,
   METHOD_CHARACTERS,
-  type Millis,
   type MissingBody,
   type OutboxSummary,
   SEND_ALLOWANCE,

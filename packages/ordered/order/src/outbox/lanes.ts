@@ -5,7 +5,7 @@
 // Each lane has a tenant, such as the object that sent its webhook, and the tenants take turns. A
 // tenant gets a slot only while it holds fewer than are free. Of 32 slots, one slow tenant thus
 // takes at most 16, a second one 8, and so on, which leaves slots for the others.
-import { CountMap, type Millis } from '@halley/model'
+import { CountMap, type Millis } from '@halley/basics'
 
 /**
  * Works on the first items of a lane, and deletes those that it is done with. It calls `done` once,

@@ -27,17 +27,16 @@
 //               not get the answer
 //   allowance   how many further sends it may cause, which ends loops. The receiver of a message is
 //               `lent` a part, and onAnswer gets what is left
+
+import { Deadlines, LruMap, type Millis } from '@halley/basics'
 import {
   bareKey,
   classOfSender,
-  Deadlines,
   decodeValue,
   EXCHANGE_BYTES,
   encodeValue,
   type Failure,
   type Key,
-  LruMap,
-  type Millis,
   ModelError,
   mayUse,
   orderedKey,
@@ -46,7 +45,6 @@ import {
   type ResponsePart,
   RUN_CALL,
   requestContentOf,
-  route,
   SEND_ALLOWANCE,
   SEND_BYTES,
   type Send,
@@ -84,6 +82,7 @@ import {
   judge,
   REQUEST_PAUSE_MS
 } from './retries.ts'
+import { route } from './routing.ts'
 import type { WebhookResult } from './transport.ts'
 
 type Done = Parameters<Serve<Entry>>[1]

@@ -7,11 +7,12 @@
 //
 // A method that returns changes has updated the memory already. The caller has to put those changes
 // into the next entry of the log.
+
+import type { Millis } from '@halley/basics'
 import {
   bareKey,
   type Failure,
   type Key,
-  type Millis,
   type OutboxSummary,
   orderedKey,
   type ResponsePart,

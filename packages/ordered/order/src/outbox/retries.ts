@@ -1,6 +1,7 @@
 // The outbox's retry policy: the backoff between attempts, and which responses to a webhook count
 // as success, or as worth a retry.
-import { type Millis, type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import { type Answer, sendError } from './format.ts'
 import type { WebhookResult } from './transport.ts'

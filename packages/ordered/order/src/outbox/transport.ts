@@ -1,16 +1,16 @@
 // Connects the outboxes and inboxes of this node's groups with the world: other groups through the
 // router, and everything else through effects, whose answers come back as inputs.
-import {
-  type ClassVersion,
-  type EncodedValue,
-  type Failure,
-  type Key,
-  type Millis,
-  type MissingBody,
-  type RequestContent,
-  type ResponseHead,
-  TransitMap,
-  type WebhookContent
+
+import { type Millis, TransitMap } from '@halley/basics'
+import type {
+  ClassVersion,
+  EncodedValue,
+  Failure,
+  Key,
+  MissingBody,
+  RequestContent,
+  ResponseHead,
+  WebhookContent
 } from '@halley/model'
 import type { Router } from '../origin/router.ts'
 import type { Answer, Delivered, Delivery, Letter } from './format.ts'

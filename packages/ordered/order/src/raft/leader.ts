@@ -19,7 +19,7 @@
 // A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart,
 // and its followers wait that much longer (as in CockroachDB). It quiesces once all followers have
 // answered a heartbeat that says so. Any request unquiesces it.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import { type Entry, entryOf } from './entries.ts'
 import type { Log } from './log.ts'

@@ -4,7 +4,8 @@
 // A member is more than a node: its id also has a random number that is stored with the group's
 // log. Raft assumes that a member remembers its votes and entries. A node that has lost its disk
 // has lost that number too, so it cannot act as the member it was. It joins again as a new member.
-import { memoize, type NodeId, REPLICAS, readNode, Writer } from '@halley/model'
+import { memoize } from '@halley/basics'
+import { type NodeId, REPLICAS, readNode, Writer } from '@halley/model'
 import { type Codec, FLAG, flagged, list, optional, type TypeOf } from '../wire/codec.ts'
 
 /** 16 hexadecimal digits, followed by the id of the node. */

@@ -18,7 +18,7 @@
 // falls, a commit index beyond the log, and the loss of a committed entry. A step that fails one is
 // reported and not taken. A message that no correct member sends is dropped and counted before it
 // gets that far, so a failed assertion always means a bug in this node.
-import type { Millis, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
 import type { Change, Pair, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
 import type { OrderCounts } from '../options.ts'

@@ -23,6 +23,7 @@
 // is the hash of a secret, so no other client can end its connection. Leases are counted in
 // heartbeats, so a paused leader ends none.
 
+import type { Millis } from '@halley/basics'
 import {
   decodeConnection,
   hasConnections,
@@ -48,7 +49,6 @@ import {
   keyText,
   LEAVE_METHOD,
   LEAVING_TABLE,
-  type Millis,
   type NodeId,
   orderedKey,
   parseStub,

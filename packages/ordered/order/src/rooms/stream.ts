@@ -5,7 +5,9 @@
 // The last page is kept until a poll acknowledges it, so a lost message loses nothing. A new stream
 // begins after a change of leader, after 4 seconds without a poll, or when 8 MiB of events wait.
 // The gateway then tells its clients that they have missed events.
-import type { Key, Millis } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Key } from '@halley/model'
 import {
   type Cursor,
   LISTEN_MS,

@@ -5,7 +5,7 @@
 //   { "listen": ["/ip4/10.0.0.1/tcp/4001"], "secret-file": "secret", "workers": 4, "mdns": true }
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
-import { nearestName } from '@halley/model/spelling'
+import { nearestName } from '@halley/basics/spelling'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { CliError } from '../errors.ts'
 import { isRepeatable } from '../input/arguments.ts'

@@ -1,7 +1,7 @@
 // Finds environment variables that begin with HALLEY_ and resemble a flag, but that nothing reads.
 // With HALLEY_SECRET for HALLEY_SECRET_FILE, a node would run unprotected. Other names are left
 // alone, because scripts and webhooks may have variables of their own.
-import { isNearMiss } from '@halley/model/spelling'
+import { isNearMiss } from '@halley/basics/spelling'
 import type { Command, Option } from 'commander'
 
 /** Environment variables, besides those that replace a flag. */

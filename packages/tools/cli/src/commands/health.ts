@@ -10,7 +10,7 @@ import {
   printableLine,
   type Terminal
 } from '@halley/cli-kit'
-import { bySection, noticesOf } from '@halley/model/problems'
+import { bySection, noticesOf } from '@halley/node/problems'
 import type { HealthView } from 'halley'
 
 interface HealthOptions extends NodeOptions {

@@ -1,6 +1,7 @@
 // halley start: runs a node in the foreground. This module defines and checks its flags;
 // node/process.ts runs it.
 import { join } from 'node:path'
+import { defined } from '@halley/basics'
 import {
   asTyped,
   type Command,
@@ -26,7 +27,6 @@ import {
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import {
-  defined,
   HTTP_OPTIONS,
   LIMIT_OPTIONS,
   NODE_OPTIONS,

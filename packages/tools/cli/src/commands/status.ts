@@ -12,8 +12,8 @@ import {
   wrapped
 } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
+import { TROUBLE } from '@halley/node/trouble'
 import type { Status as NodeStatus, ProgramsView } from 'halley'
-import { TROUBLE } from 'halley/trouble'
 
 const ROLES = {
   visitor: 'visitor: stores nothing',

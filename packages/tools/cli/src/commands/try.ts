@@ -1,6 +1,7 @@
 // halley try FILE: runs a method of a class or a handler of an object in this process, without a
 // network. With --watch it runs again each time the file is saved.
 import { basename } from 'node:path'
+import { defined } from '@halley/basics'
 import {
   aligned,
   CliError,
@@ -19,7 +20,6 @@ import {
 } from '@halley/cli-kit'
 import {
   classNameOf,
-  defined,
   isPlainObject,
   LIMIT_OPTIONS,
   limitsByAuthor,

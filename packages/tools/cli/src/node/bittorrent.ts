@@ -1,5 +1,7 @@
 // The BitTorrent options of `halley start`. process.ts loads the code of the gateway only if one of
 // them asks for it.
+
+import { defined } from '@halley/basics'
 import type { BittorrentOptions } from '@halley/bittorrent'
 import {
   type Command,
@@ -8,7 +10,6 @@ import {
   proxiesArgument,
   readCode
 } from '@halley/cli-kit'
-import { defined } from '@halley/model'
 
 export interface BittorrentArguments {
   readonly bittorrent?: readonly string[]

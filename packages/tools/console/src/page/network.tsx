@@ -3,7 +3,7 @@
 // empty.
 import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
-import { noticesOf } from '@halley/model/problems'
+import { noticesOf } from '@halley/node/problems'
 import type { GroupView, HealthView } from 'halley'
 import { useEffect, useState } from 'preact/hooks'
 import { type Access, type ApiError, type Json, may, objectPath, read } from './api.ts'

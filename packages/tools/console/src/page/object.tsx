@@ -124,7 +124,7 @@ function InternalNote({ name }: { readonly name: string }) {
 
 /**
  * Matches the stub that an instance has as its code. It only names a version of the class
- * (model/src/instance.ts).
+ * (model/src/record/instance.ts).
  */
 const STUB = /^throw 'version (\d+) of a class /
 

@@ -1,5 +1,5 @@
 // Arranges the problems that a node reports for the Network section: the worst is the headline.
-import { bySection } from '@halley/model/problems'
+import { bySection } from '@halley/node/problems'
 import type { HealthView } from 'halley'
 
 export interface Problems {

@@ -1,5 +1,5 @@
 // Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease.
-// The API calls such a snapshot a cut (interfaces/library/src/backup/snapshot.ts). For an import, a
+// The API calls such a snapshot a cut (node/backups/src/snapshot.ts). For an import, a
 // cut is only a pause of the groups' timers and deliveries.
 
 import type { Retries } from '@halley/cli-kit'

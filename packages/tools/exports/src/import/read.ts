@@ -6,12 +6,12 @@
 //   {"key":"colour","value":"blue"}
 //   {"key":"seat","ordered":true,"value":"Ann"}
 //   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits
-//                                                         (interfaces/library/src/backup/outbox.ts)
+//                                                         (node/backups/src/outbox.ts)
 //   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export
 //                                                         ended with EXPORT_INCOMPLETE
 //
 // A file written by hand or by another program may omit both. An object with many rows has further
-// lines before its own (interfaces/library/src/backup/rows.ts).
+// lines before its own (node/backups/src/rows.ts).
 
 import {
   bytesOf,

@@ -8,7 +8,9 @@
 //           that the read has missed (`maybeNew`).
 //   a set   It must replace the existing value, so it searches as far as a get. It fails if a node
 //           withholds its copy (`replaces`). So does a put without a context.
-import { type NodeId, type Quorum, someOf } from '@halley/model'
+
+import { someOf } from '@halley/basics'
+import type { NodeId, Quorum } from '@halley/model'
 import type { ReadAnswers } from './answers.ts'
 import type { ReadPlan } from './plan.ts'
 

@@ -1,6 +1,7 @@
 // What a quorum read knows when it begins. The files of this folder are the parts of one read, and
 // ../quorum-read.ts puts them together.
-import type { Millis, NodeId, ObjectRecord, Quorum } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import type { NodeId, ObjectRecord, Quorum } from '@halley/model'
 import type { PreferenceList, Standings } from '../../preference-lists.ts'
 
 export interface ReadPlan {

@@ -10,7 +10,9 @@
 //
 // Invariant: advice changes a view of former homes only if the adviser has been in touch since
 // before the view began.
-import { type Failure, type Millis, type NodeId, VIEW_MS } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Failure, type NodeId, VIEW_MS } from '@halley/model'
 import { notice, type Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
 import type { NeighbourChange, Neighbourhood } from './neighbourhood.ts'

@@ -1,6 +1,9 @@
 // What the parts in this folder get from their node. ../outages.ts builds it, and explains how they
 // work together.
-import type { Message, Millis, NodeId, PeerRules, Quorum, Tenures } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import type { Tenures } from '@halley/membership'
+import type { Message, NodeId, PeerRules, Quorum } from '@halley/model'
 import type { ReplicationOptions } from '../../options.ts'
 import type { Standings } from '../../preference-lists.ts'
 import type { InheritanceInit } from '../inheritance.ts'

@@ -4,7 +4,9 @@
 //
 // A far bucket may merely have lost its few contacts. That does no harm, because nobody then asks
 // this node for its keys.
-import { type Key, type Millis, positionOf } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Key, positionOf } from '@halley/model'
 import type { Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
 import type { Neighbourhood } from './neighbourhood.ts'

@@ -5,7 +5,9 @@
 //
 // Invariant: inherited views are limited in total and for each sender, and never displace a view of
 // this node's own.
-import { MEETING_MS, type Millis, type NodeId, TRANSITION_MS } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { MEETING_MS, type NodeId, TRANSITION_MS } from '@halley/model'
 import {
   DOUBTS_OF_A_NODE,
   type Doubt,

@@ -4,7 +4,9 @@
 //
 // Invariant: `present` and `near` are sorted by distance from this node, and `near` is a subset of
 // `present`.
-import { firstWord, type Key, LruMap, type Neighbour, type NodeId, positionOf } from '@halley/model'
+
+import { LruMap } from '@halley/basics'
+import { firstWord, type Key, type Neighbour, type NodeId, positionOf } from '@halley/model'
 import { nearestTo } from '../home-ranges.ts'
 import type { Placed, Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'

@@ -3,7 +3,7 @@
 // the node pauses before the next store.
 //
 // Invariant: a request during the pause is postponed to its end, never dropped.
-import type { Millis } from '@halley/model'
+import type { Millis } from '@halley/basics'
 import type { StoredView } from './view.ts'
 
 const FEW_VIEWS = 4

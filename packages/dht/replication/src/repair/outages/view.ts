@@ -11,7 +11,9 @@
 //    cause no doubt: each view closes in between.
 // 2. The fate `replaced` is final.
 // 3. `missing` holds exactly the homes whose fate is `missing`.
-import { HANDOVER_AT_MOST_MS, type LruMap, type Millis, type NodeId, VIEW_MS } from '@halley/model'
+
+import type { LruMap, Millis } from '@halley/basics'
+import { HANDOVER_AT_MOST_MS, type NodeId, VIEW_MS } from '@halley/model'
 import type { Span, Word } from '../inheritance.ts'
 import type { NeighbourChange } from './neighbourhood.ts'
 

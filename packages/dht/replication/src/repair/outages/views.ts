@@ -11,7 +11,8 @@
 //
 // Invariant: a view of this node's own is kept while it is open or doubtful, unless there are more
 // than VIEWS of them.
-import { type Millis, TRANSITION_MS, VIEW_MS } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { TRANSITION_MS, VIEW_MS } from '@halley/model'
 import type { Word } from '../inheritance.ts'
 import type { OutageContext } from './context.ts'
 import { type NeighbourChange, type Neighbourhood, VIEW_NODES } from './neighbourhood.ts'

@@ -7,7 +7,9 @@
 // 3. The key lies in a region whose nodes have all gone (deserted-buckets.ts).
 // 4. A neighbour claims that the key is in doubt, and the claim has not been judged yet
 //    (../inheritance.ts).
-import { type Key, type Millis, positionOf, REPLICAS } from '@halley/model'
+
+import type { Millis } from '@halley/basics'
+import { type Key, positionOf, REPLICAS } from '@halley/model'
 import { nearestTo } from '../home-ranges.ts'
 import { covers, type Doubt, type Word } from '../inheritance.ts'
 import type { MissingHomes } from '../missing-homes.ts'

@@ -1,7 +1,9 @@
 // Generates ("draws") the random keys and client requests of a simulation's plan (../plan.ts). Most
 // requests go to a few hot keys, so that writes are concurrent. Most writes carry the context that
 // the client last received, and so supersede the versions that it has seen.
-import type { NodeId, Prng } from '@halley/model'
+
+import type { Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { COLLECTING, PROGRAM_NAMES } from '../../world/programs.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan, WatcherPlan } from '../plan.ts'
 import { drawQuorum } from './world.ts'

@@ -4,8 +4,8 @@
 //
 // In half of these plans nothing else fails, so that the strict checks of calm runs apply too.
 
-import { NODE_DEFAULTS } from '@halley/cores'
-import type { Millis, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import { steady } from '../../world/latency.ts'
 import { type ClientStep, type FaultStep, type Plan, plainKeysOf } from '../plan.ts'
 

@@ -1,6 +1,7 @@
 // Generates ("draws") the random faults of a simulation's plan (../plan.ts). Each run has its own
 // mixture, in which some kinds of fault are frequent and others do not occur.
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type KeyPlan } from '../plan.ts'
 
 export interface FaultsOptions {

@@ -2,7 +2,7 @@
 // world, the clients and the faults. Each part draws from a random stream of its own, so that a
 // change to one part leaves the others as they were.
 
-import { createPrng, type Millis } from '@halley/model'
+import { createPrng, type Millis } from '@halley/basics'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
 import { withClockJump } from './clock-jump.ts'

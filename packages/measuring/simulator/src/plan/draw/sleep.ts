@@ -5,8 +5,9 @@
 // back, its old copies must not bring the objects back. The dangerous objects are those written
 // just before it fell asleep and deleted soon after, so a dedicated client creates some.
 
-import { NODE_DEFAULTS } from '@halley/cores'
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/node/cores'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan.ts'
 
 /** The share of plans that get sleepers, of those that allow them. */

@@ -1,6 +1,8 @@
 // The variations that some simulation plans (../plan.ts) get when all else is drawn, such as NAT or
 // clients that retry. Each has its own random stream, so it leaves the rest of the plan as it was.
-import { KEY_BYTES, type Key, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
+
+import type { Prng } from '@halley/basics'
+import { KEY_BYTES, type Key, PLAIN_VALUE_BYTES, VALUE_BYTES } from '@halley/model'
 import { DIARY_QUORUM } from '../../world/diary.ts'
 import { DIARY, FIXED_DIARY } from '../../world/programs.ts'
 import {

@@ -2,8 +2,9 @@
 // and the options of its nodes: latencies, losses, disks, timeouts, budgets, and how long
 // tombstones are kept (the grace time). A key's homes are the N nodes that store it.
 
-import { NODE_DEFAULTS, type NodeOptions } from '@halley/cores'
-import type { Millis, Prng, Quorum } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { Quorum } from '@halley/model'
+import { NODE_DEFAULTS, type NodeOptions } from '@halley/node/cores'
 import type { DiskOptions } from '../../world/disk.ts'
 import type { Latency } from '../../world/latency.ts'
 import type { LinksOptions } from '../../world/network/links.ts'

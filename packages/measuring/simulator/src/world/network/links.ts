@@ -2,7 +2,8 @@
 // duplicate or reorder messages. Faults cut links and slow them down. When a connection breaks, the
 // messages in flight are lost.
 
-import type { Message, Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { Message, NodeId } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 import { draw, type Latency } from '../latency.ts'
 import type { Trace } from '../trace.ts'

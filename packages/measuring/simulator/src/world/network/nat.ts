@@ -5,7 +5,8 @@
 //    has to dial again.
 // 3. With `relays`, others reach it through a third node, and some seconds later perhaps directly.
 //    Such a link ends when its relay is gone. Without `relays`, two nodes behind NAT never connect.
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import type { NodeId } from '@halley/model'
 
 export interface RelayOptions {
   /** Probability that a relay connects two nodes when it is asked. */

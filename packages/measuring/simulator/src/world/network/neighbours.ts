@@ -2,7 +2,8 @@
 // key ranges that it stores. As in the real driver, this happens at intervals, and only if the
 // nodes have changed.
 
-import { type Millis, type NodeId, sha256 } from '@halley/model'
+import type { Millis } from '@halley/basics'
+import { type NodeId, sha256 } from '@halley/model'
 import type { Host } from '../host.ts'
 import type { Overlay } from './overlay.ts'
 

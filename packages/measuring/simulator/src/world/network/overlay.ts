@@ -6,6 +6,7 @@
 // address book were redialled at once. And a join takes no time, because a real node starts to
 // serve only after it.
 
+import { type Millis, memoize } from '@halley/basics'
 import {
   BUCKET_SIZE,
   type ClosestOptions,
@@ -15,7 +16,7 @@ import {
   Roster,
   targetOf
 } from '@halley/membership'
-import { type Key, type Millis, memoize, type NodeId, REPLICAS } from '@halley/model'
+import { type Key, type NodeId, REPLICAS } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 
 export interface OverlayOptions {

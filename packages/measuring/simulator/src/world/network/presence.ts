@@ -2,7 +2,9 @@
 // on a real network, a broken one is reported only sometimes; otherwise the node has to detect it
 // by timeouts.
 
-import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
+import type { Millis, Prng } from '@halley/basics'
+import { ownPeerVersion } from '@halley/membership'
+import type { NodeId } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
 import { draw, type Latency } from '../latency.ts'

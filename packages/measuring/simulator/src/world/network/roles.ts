@@ -8,9 +8,9 @@
 // which quorum the homes agree on, `presence` which nodes are connected, and `neighbours` tells a
 // node which others are near it.
 
-import { membersOn } from '@halley/cores'
 import { OwnRole } from '@halley/membership'
 import type { NodeId } from '@halley/model'
+import { membersOn } from '@halley/node/cores'
 import type { Host } from '../host.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { RoundTrip } from './overlay.ts'

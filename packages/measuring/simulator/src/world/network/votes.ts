@@ -1,7 +1,9 @@
 // The nodes of a network have to use the same N, R and W. Each node counts the settings of its
 // peers as votes, to find out whether it is outvoted. This file runs that vote for each simulated
 // node, as packages/dht/network/src/cluster/exclusion.ts does for a real one.
-import { type NodeId, type QuorumSettings, QuorumVote, quorumSettingsOf } from '@halley/model'
+
+import { type QuorumSettings, QuorumVote, quorumSettingsOf } from '@halley/membership'
+import type { NodeId } from '@halley/model'
 import type { Host } from '../host.ts'
 import type { Overlay } from './overlay.ts'
 
