@@ -4,13 +4,13 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Client, createClient, type User } from '@halley/client'
-import { Cluster } from '../../test/force/cluster.ts'
+import { Cluster } from '../../test/faults/force/cluster.ts'
 import {
   acquainted,
   Processes,
   type Started,
   type Surroundings
-} from '../../test/force/processes.ts'
+} from '../../test/faults/force/processes.ts'
 import { classCode } from '../../test/support/class-code.ts'
 import { eventually, LIMIT_MS } from '../../test/support/wait.ts'
 

@@ -2,7 +2,7 @@
 // package, a section of the index stands for each of them.
 import { posix } from 'node:path'
 
-/** @typedef {import('../../test/interfaces/pages/markdown.ts').SitePage} SitePage */
+/** @typedef {import('../../test/manual/reference/pages/markdown.ts').SitePage} SitePage */
 
 const INDEX = 'docs/reference/library.md'
 

@@ -1,4 +1,4 @@
-// test/nat/file-drop.ts also runs both sides between two routers.
+// test/networks/nat/file-drop.ts also runs both sides between two routers.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -13,7 +13,7 @@ import {
   startBrowser
 } from '../../packages/interfaces/client/test/browser.ts'
 import { startProxy } from '../../packages/interfaces/client/test/proxy.ts'
-import { Processes, type Started } from '../../test/force/processes.ts'
+import { Processes, type Started } from '../../test/faults/force/processes.ts'
 import { temporaryFolder } from '../../test/support/folder.ts'
 import { eventually, until } from '../../test/support/wait.ts'
 

@@ -16,18 +16,18 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
   libp2p: [
     `${NETWORK}/libraries.test.ts`,
     `${NETWORK}/clock.test.ts`,
-    'test/libp2p/programs.test.ts',
-    'test/libp2p/stock.test.ts'
+    'test/networks/libp2p/programs.test.ts',
+    'test/networks/libp2p/stock.test.ts'
   ],
   '@chainsafe/libp2p-noise': [`${NETWORK}/encrypter.test.ts`],
-  '@libp2p/identify': [`${NETWORK}/identify.test.ts`, 'test/libp2p/stock.test.ts'],
+  '@libp2p/identify': [`${NETWORK}/identify.test.ts`, 'test/networks/libp2p/stock.test.ts'],
   '@libp2p/kad-dht': [
     `${NETWORK}/kad-dht.test.ts`,
     `${NETWORK}/libraries.test.ts`,
-    'test/libp2p/plain-peers.test.ts'
+    'test/networks/libp2p/plain-peers.test.ts'
   ],
-  '@libp2p/mdns': ['test/descriptors/descriptors.test.ts'],
-  '@libp2p/tcp': ['test/libp2p/paused-peer.test.ts'],
+  '@libp2p/mdns': ['test/faults/descriptors/descriptors.test.ts'],
+  '@libp2p/tcp': ['test/networks/libp2p/paused-peer.test.ts'],
   '@libp2p/utils': [
     `${NETWORK}/cut-off.test.ts`,
     `${NETWORK}/encrypter.test.ts`,

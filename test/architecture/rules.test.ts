@@ -396,7 +396,7 @@ describe('the rule on history', () => {
     assert.deepEqual(linesOf('a.ts', ...texts.map(comment), "const oldest = '0.9.0'"), [])
   })
   it('allows everything where old data is read, and upgrades are described', () => {
-    for (const path of ['a/src/old-data/b.ts', 'test/released/b.ts', 'CHANGELOG.md'])
+    for (const path of ['a/src/old-data/b.ts', 'test/releases/released/b.ts', 'CHANGELOG.md'])
       assert.deepEqual(linesOf(path, comment('0.3.0')), [])
   })
 })

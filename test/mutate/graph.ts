@@ -27,7 +27,7 @@ const PATTERN = /'((?:packages|sandbox|test|examples|benchmarks|docs)\/[^'\s]*[*
 const NAMED_PATH = /^export const (\w+) = \w+\(new URL\('([^']*)', import\.meta\.url\)\)$/gm
 
 /** These name the paths of others to sort or to check them, and run none. */
-const LISTS_PATHS = /^test\/(runner\/(tiers|steps|graph)\.ts|architecture\/|compatibility\/)/
+const LISTS_PATHS = /^test\/(runner\/(tiers|steps|graph)\.ts|architecture\/)/
 
 interface Use {
   readonly file: string

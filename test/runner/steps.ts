@@ -33,8 +33,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('ordered', 1, 2)
   ],
   long: [
-    step('upgrade', 'node test/upgrade/main.ts', 20),
-    step('package', 'node test/package.ts --tarball', 20),
+    step('upgrade', 'node test/releases/upgrade/main.ts', 20),
+    step('package', 'node test/releases/package.ts --tarball', 20),
     ...partsOf('interop').filter(({ name }) => !FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => !FURTHER_NAT.test(name)),
     // The console's page has the types of browsers, which other code must not use.
@@ -54,13 +54,13 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('dishonest', FRESH, 100, WAIT_MINUTES.release),
     simulation('odd', FRESH, 100, WAIT_MINUTES.release),
     step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
-    step('upgrade ring', 'node test/upgrade/main.ts --placement ring', 20),
-    step('package', 'node test/package.ts', 30),
+    step('upgrade ring', 'node test/releases/upgrade/main.ts --placement ring', 20),
+    step('package', 'node test/releases/package.ts', 30),
     ...partsOf('interop').filter(({ name }) => FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),
-    { ...step('proximity', 'node test/proximity/main.ts', 15), skip: whyNoNetworkNamespaces },
+    { ...step('proximity', 'node test/networks/proximity/main.ts', 15), skip: whyNoNetworkNamespaces },
     step('docs', 'npm run docs', 15),
-    step('model', 'node test/model/main.ts', 15)
+    step('model', 'node test/generated/model/main.ts', 15)
   ]
 }
 
@@ -83,12 +83,12 @@ function simulation(
 }
 
 function month(words: string, minutes: number): Job {
-  return { ...step(`month ${words}`, `node test/month/main.ts ${words}`, minutes), isFiller: true }
+  return { ...step(`month ${words}`, `node test/faults/month/main.ts ${words}`, minutes), isFiller: true }
 }
 
 function partsOf(command: keyof typeof PART_NAMES): Job[] {
   return PART_NAMES[command].map((part) => ({
-    ...step(`${command} ${part}`, `node test/${command}/main.ts ${part}`, 15),
+    ...step(`${command} ${part}`, `node test/networks/${command}/main.ts ${part}`, 15),
     skip: whyNoNetworkNamespaces
   }))
 }

@@ -37,40 +37,60 @@ const SLOW: readonly string[] = [
   'benchmarks/test/{bittorrent,breadth,compare,duel,failures,figures,keys,quick,scale,soak}.test.ts',
   'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/strangers}.test.ts',
-  'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
-  'packages/dht/model/test/crdt/{merges,size}.test.ts',
-  'packages/dht/replication/test/{purging,stuck-work}.test.ts',
   'packages/applications/bittorrent/test/{feed,items/items,policy,saved-policy,swarm/{keeper,swarm-object}}.test.ts',
-  'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
-  'packages/interfaces/client/test/rooms/{access,yjs-{overwritten,refusals,size,storage}}.test.ts',
-  'packages/interfaces/library/test/{event-monitor,topics/*}.test.ts',
-  'packages/dht/membership/test/{clocks,coordinates,counts,gossip,overlay}.test.ts',
-  'packages/dht/{model/test/hostile-bytes,replication/test/{outages,revision-random}}.test.ts',
-  'packages/node/node/test/cores/memory.test.ts',
-  'packages/measuring/lab/test/!(matrix|metrics|read).test.ts',
-  'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
-  'packages/ordered/order/test/{clocks,creation,full-disk,hostile,indexes,limits}.test.ts',
-  'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
   'packages/applications/servers/test/released/*.test.ts',
+  'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
+  'packages/dht/membership/test/{clocks,coordinates,counts,gossip,overlay}.test.ts',
+  'packages/dht/model/test/crdt/{merges,size}.test.ts',
+  'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
+  'packages/dht/replication/test/{purging,stuck-work}.test.ts',
+  'packages/dht/storage/test/{lmdb,log,logged,memory}.test.ts',
+  'packages/dht/{model/test/hostile-bytes,replication/test/{outages,revision-random}}.test.ts',
+  'packages/interfaces/client/test/rooms/{access,yjs-{overwritten,refusals,size,storage}}.test.ts',
+  'packages/measuring/lab/test/!(matrix|metrics|read).test.ts',
   'packages/measuring/simulator/test/{at-rest,checkers,determinism,free-keys,groups,kept,long-absence,long-turns}.test.ts',
   'packages/measuring/simulator/test/{moves,mutations,plan-text,rolling-quorum,seeds,set-aside,shrink,stalls,visitors}.test.ts',
-  'packages/dht/storage/test/{lmdb,log,logged,memory}.test.ts',
-  'packages/measuring/testing/test/{absence,answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
-  'packages/measuring/testing/test/{concurrent,crossing/*,failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
-  'packages/measuring/testing/test/{crdt/*,end-of-life,merged-lifetime,merged-timers,missed-deploys}.test.ts',
-  'packages/measuring/testing/test/{odd-node,outbox,outbox-exports,problems,reads/*,released/{programs,workflow-*},requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
-  'packages/measuring/testing/test/{answers,churn,code,copies,deploy-warnings,orderly-stops,other-quorums,owned-creation,replication,rivals,seniority}.test.ts',
-  'packages/measuring/testing/test/{steps,stuck-timers,swarms,timers,topics,upgrades,value-types,workflows,workflow-{cancel,endings,faults,races,rentals,repetitions,replay,resume,rules}}.test.ts',
-  'packages/measuring/testing/test/{bystanders,deleted-deploys,full-replica,limit-advice,object-owners,repair,workflow-cleanups}.test.ts',
+  'packages/measuring/testing/test/{churn,network}.test.ts',
+  'packages/node/node/test/cores/memory.test.ts',
+  'packages/node/node/test/health/event-monitor.test.ts',
+  'packages/node/topics/test/*.test.ts',
+  'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
+  'packages/ordered/order/test/{clocks,creation,full-disk,hostile,indexes,limits}.test.ts',
+  'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,batch-lost,chains,collections,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,oversize,pool-lost,thread-choice,translation}.test.ts',
-  'test/comet/{held,merge-answers,seed,select-replicas,timers-and-merges}.test.ts',
-  'test/{differential,open}/**/*.test.ts',
-  'test/merges/many.test.ts',
-  'test/month/checks.test.ts',
-  'test/pages/{classes,lab}.test.ts',
-  'test/queries/{changed-fields,clocks,drawn-deploys,filters,live-pages,provisional,simulated,unique}.test.ts',
-  'test/released/journals/*.test.ts'
+  'test/faults/month/checks.test.ts',
+  'test/features/classes/reads/*.test.ts',
+  'test/features/classes/{answered-deploys,caches,call-order,classes,deploy-warnings}.test.ts',
+  'test/features/classes/{migrations,rows,upgrades,value-types}.test.ts',
+  'test/features/conflicts/crossing/crossing.test.ts',
+  'test/features/conflicts/{bystanders,concurrent,deleted-deploys,merged-lifetime}.test.ts',
+  'test/features/conflicts/{merged-timers,missed-deploys,repair}.test.ts',
+  'test/features/crdt/*.test.ts',
+  'test/features/limits/limit-advice.test.ts',
+  'test/features/limits/{deployed-limits,full-objects,large-events,largest-inputs}.test.ts',
+  'test/features/objects/owners.test.ts',
+  'test/features/objects/{answers,asking-all,busy-object,code,deploy,owned-creation}.test.ts',
+  'test/features/open-network/{creators,features,odd-node,owners,rivals,rules,seniority}.test.ts',
+  'test/features/operating/problems.test.ts',
+  'test/features/ordered/{failed-sends,orderly-stops,outbox-exports,outbox}.test.ts',
+  'test/features/queries/{changed-fields,clocks,drawn-deploys,filters,indexes,live-pages}.test.ts',
+  'test/features/queries/{provisional,simulated,unique}.test.ts',
+  'test/features/replication/{copies,full-replica,other-quorums,replication,select}.test.ts',
+  'test/features/rooms/{faults,rooms}.test.ts',
+  'test/features/timers/{failing-timers,stuck-timers,timers}.test.ts',
+  'test/features/topics/*.test.ts',
+  'test/features/values/{absence,consistency,end-of-life}.test.ts',
+  'test/features/workflows/{cancel,cleanups,endings,faults,races,rentals,repetitions}.test.ts',
+  'test/features/workflows/{replay,requests,resume,rules,sdks,steps,workflows}.test.ts',
+  'test/generated/differential/*.test.ts',
+  'test/generated/differential/workflows/runs.test.ts',
+  'test/generated/merges/many.test.ts',
+  'test/manual/pages/{classes,lab}.test.ts',
+  'test/papers/comet/{held,merge-answers,seed,select-replicas,timers-and-merges}.test.ts',
+  'test/releases/released/journals/*.test.ts',
+  'test/releases/released/programs/{programs,workflow-cancel,workflow-marks}.test.ts',
+  'test/releases/released/programs/{workflow-races,workflow-rules}.test.ts'
 ]
 
 /**
@@ -81,18 +101,21 @@ const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers,test/{pages,readmes}}.test.ts',
   'examples/{{auction,chat-room,job-queue,tracker}/simulated,trackerless/trackerless}.test.ts',
   'packages/applications/bittorrent/test/swarm/largest-swarm.test.ts',
-  'packages/tools/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
+  'packages/applications/servers/test/{*/serve,forwarded}.test.ts',
   'packages/interfaces/client/test/rooms/yjs-size.test.ts',
-  'packages/interfaces/library/test/{large-classes,ordered-disks,sweeps}.test.ts',
   'packages/measuring/lab/test/{local,nodes,overlay,results}.test.ts',
   'packages/measuring/simulator/test/main.test.ts',
-  'packages/applications/servers/test/{*/serve,forwarded}.test.ts',
+  'packages/tools/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
   'sandbox/test/caches.test.ts',
-  'test/force/{clusters,full-disk,ring}.test.ts',
-  'test/fuzz/fuzz.test.ts',
-  'test/pages/{react,three-nodes}.test.ts',
-  'test/released/{687cd01b,be430ab1,f6bb5149,3c16245f,ec452fce,a33835a3,bbe72deb,applications}.test.ts',
-  'test/upgrade/outdated.test.ts'
+  'test/faults/force/{clusters,full-disk,ring}.test.ts',
+  'test/features/classes/sweeps.test.ts',
+  'test/features/limits/large-classes.test.ts',
+  'test/features/ordered/disks.test.ts',
+  'test/generated/fuzz/fuzz.test.ts',
+  'test/manual/pages/{react,three-nodes}.test.ts',
+  'test/releases/released/{3c16245f,687cd01b,a33835a3,applications,bbe72deb,be430ab1}.test.ts',
+  'test/releases/released/{ec452fce,f6bb5149}.test.ts',
+  'test/releases/upgrade/outdated.test.ts'
 ]
 
 /**
@@ -102,11 +125,17 @@ const SLOWEST: readonly string[] = [
 const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
 /** Files that use a simulated network with real handlers. */
-const SIMULATED =
-  '{packages/measuring/testing/test/**,packages/applications/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,merges,queries}/**}'
+const SIMULATED = `{${[
+  'packages/measuring/testing/test/**',
+  'packages/applications/servers/test/*/simulated.test.ts',
+  'examples/*/{simulated,trackerless,cart}.test.ts',
+  'test/{features,generated/{differential,merges},papers/comet,releases/released/programs}/**'
+].join(',')}}`
 
-const CORES =
-  'packages/*/{cores,model,membership,objects,order,request-path,replication,simulator}/test/**'
+const CORES = `{${[
+  'packages/*/{basics,model,membership,objects,order,request-path,replication,simulator}/test/**',
+  'packages/node/node/test/cores/**'
+].join(',')}}`
 
 /**
  * The files of each pattern share processes, because loading and warming up their common code takes
@@ -116,7 +145,8 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
   quick: [SIMULATED, 'sandbox/test/**', CORES, ALL],
   long: [
     'packages/tools/{cli,cli-kit,exports,project}/test/**',
-    'packages/*/{classes,library,local-client}/test/**',
+    'packages/*/{backups,classes,library,local-client,topics}/test/**',
+    'packages/node/node/test/!(cores)/**',
     'packages/*/{lab,servers}/test/**/!(simulated.test.ts)',
     'packages/applications/bittorrent/test/**',
     'packages/dht/network/test/**',
@@ -124,10 +154,10 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
     'packages/dht/storage/test/**',
     '{benchmarks,packages/ordered/aso}/test/**',
     SIMULATED,
-    '{examples/test/{money,strangers},test/open/{owners,rules},test/pages/{classes,lab}}.test.ts',
-    'test/pages/*',
-    'test/{libp2p,paper,recovery,support}/*',
-    'test/released/journals/*',
+    '{examples/test/{money,strangers},test/manual/pages/{classes,lab}}.test.ts',
+    'test/manual/pages/*',
+    'test/{networks/libp2p,papers,support}/*',
+    'test/releases/released/journals/*',
     'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
     'sandbox/test/*',
     CORES
@@ -140,8 +170,11 @@ const ALONE: readonly string[] = [
   'packages/node/node/test/cores/memory.test.ts',
   // This file moves the monotonic clock.
   'test/features/replication/stand-in-wait.test.ts',
+  // This file replaces modules that other tests import.
+  'test/features/open-network/features.test.ts',
   // Each of these takes as long as a whole job of its tier.
   'packages/tools/cli/test/demo.test.ts',
+  'test/features/limits/{large-files,large-values,small-heap}.test.ts',
   'packages/measuring/simulator/test/mutations.test.ts'
 ]
 

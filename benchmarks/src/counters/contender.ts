@@ -2,8 +2,8 @@
 // request that raises one.
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { createPrng } from '@halley/basics'
-import { Pipe } from '../../../test/force/proxy/pipe.ts'
-import { FAIR } from '../../../test/force/proxy/weather.ts'
+import { Pipe } from '../../../test/faults/force/proxy/pipe.ts'
+import { FAIR } from '../../../test/faults/force/proxy/weather.ts'
 import { eventually } from '../../../test/support/wait.ts'
 import type { ClassName } from './classes.ts'
 

@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { HealthView, Status } from 'halley'
-import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
+import { acquainted, Processes, type Started } from '../../../test/faults/force/processes.ts'
 import { until } from '../../../test/support/wait.ts'
 import { ask, NAMES } from '../nodes.ts'
 import { copyDatabase, DATABASE } from './fill.ts'

@@ -1,7 +1,7 @@
 // Starts the nodes of the suites `storm` and `duel`, which are Halley's or etcd's.
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
-import { Processes, type Started } from '../../../test/force/processes.ts'
+import { Processes, type Started } from '../../../test/faults/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { LAUNCHER, type Program, Programs } from '../../../test/support/program.ts'
 import { until } from '../../../test/support/wait.ts'

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process'
 import { setTimeout } from 'node:timers/promises'
 import { createClient } from '../../../packages/interfaces/client/src/index.ts'
-import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
+import { acquainted, Processes, type Started } from '../../../test/faults/force/processes.ts'
 import type { Counter } from '../../../test/support/class-code.ts'
 import { printIsolated } from '../isolated.ts'
 import { HOST, PATIENT_MS, prepare, ROUNDS, type Row, type Times, UP_MS } from './restarts.ts'

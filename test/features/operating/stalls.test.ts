@@ -1,4 +1,4 @@
-// What a node reports while disks hang or a sandbox does not answer. test/force/stalls.test.ts has
+// What a node reports while disks hang or a sandbox does not answer. test/faults/force/stalls.test.ts has
 // a real disk that hangs.
 import assert from 'node:assert/strict'
 import { syncBuiltinESMExports } from 'node:module'

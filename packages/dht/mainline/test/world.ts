@@ -1,4 +1,4 @@
-// A Mainline in memory and in virtual time, with peers behind NATs. test/nat/mainline.ts has
+// A Mainline in memory and in virtual time, with peers behind NATs. test/networks/nat/mainline.ts has
 // libtorrent.
 import { createHash } from 'node:crypto'
 import { setImmediate as settled } from 'node:timers/promises'

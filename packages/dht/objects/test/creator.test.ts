@@ -1,5 +1,5 @@
 // Tests who counts as the creator of a stored version that names no node.
-// packages/measuring/testing/test/creator.test.ts has the rule as a whole.
+// test/features/objects/creator.test.ts has the rule as a whole.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Sibling, sha256, UNSTORED } from '@halley/model'

@@ -1,5 +1,5 @@
 // What a node keeps and says of stuck objects is bounded, and ends with its cause.
-// packages/measuring/testing/test/stuck.test.ts has whole objects.
+// test/features/conflicts/stuck.test.ts has whole objects.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BUCKET_PIN, type Key, type Message, type ObjectRecord, TOPIC_PREFIX } from '@halley/model'

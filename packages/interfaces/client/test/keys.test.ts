@@ -1,4 +1,4 @@
-// Users without Web Crypto, as on a page on plain HTTP. test/pages/react.test.ts has such a page in
+// Users without Web Crypto, as on a page on plain HTTP. test/manual/pages/react.test.ts has such a page in
 // a browser.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Counterexamples of the models in test/model, replayed on one real core.
+// Counterexamples of the models in test/generated/model, replayed on one real core.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Change } from '../src/disk/journal.ts'

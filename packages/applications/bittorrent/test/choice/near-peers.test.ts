@@ -1,4 +1,4 @@
-// Which peers the trackers offer with proximity. test/proximity measures the result with real
+// Which peers the trackers offer with proximity. test/networks/proximity measures the result with real
 // clients.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -3,7 +3,7 @@
 //
 // A bundle does not name its release. A version in it would give every class a new hash at each
 // upgrade, and so run every `onUpgrade` again. So each fact is read from a text that the compiler
-// has written since that release, and has to keep writing (measuring/testing/test/released). What a
+// has written since that release, and has to keep writing (test/releases/released/programs). What a
 // bundle declares is in ../bundle.ts and ../rules.ts.
 import { classNameOf, isWorkflow, requestedGroups } from '../record/bundle.ts'
 

@@ -1,5 +1,5 @@
 // Damages the bookkeeping of a state, as a hostile peer could. The test and the fuzzer
-// (test/fuzz/crdt.ts) share it.
+// (test/generated/fuzz/crdt.ts) share it.
 import assert from 'node:assert/strict'
 import { createPrng } from '@halley/basics'
 import { withBookkeeping } from '../../src/crdt/stored.ts'

@@ -1,0 +1,58 @@
+// An operator of a query counts only where the class's source spells it.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Value } from '@halley/model'
+import { createTestNetwork } from '@halley/testing'
+import { classCode } from '../../support/class-code.ts'
+
+const SOURCE = `import { count, indexes } from 'halley-dht/object'
+const LATE = { gte: 'b' }
+const between = (from, to) => ({ ...(from && { gte: from }), ...(to && { lte: to }) })
+export default class Ticket {
+  code = ''
+  static indexes = indexes({ byCode: { key: ['code'] } })
+  write(code) { this.code = code }
+  static async equal(code) { return count(Ticket, 'byCode', { where: { code } }) }
+  static async spread(range) { return count(Ticket, 'byCode', { where: { code: { lt: 'z', ...range } } }) }
+  static async other(code) { return count(Ticket, 'byCode', { filter: { code: { not: code } } }) }
+  static async filtered(filter) { return count(Ticket, 'byCode', { filter }) }
+  static async parsed(text) { return Ticket.equal(JSON.parse(text)) }
+  static async spelled() {
+    const assigned = {}
+    assigned.lte = 'a'
+    const unused = {}
+    if (false) unused.gt = 'a'
+    const ranges = [LATE, { ...LATE, lt: 'c' }, between('c'), between(), assigned, unused, { in: ['a'] }, { gte: undefined }]
+    return Promise.all(ranges.map((range) => Ticket.equal(range)))
+  }
+}`
+
+test('operators', async (t) => {
+  const network = await createTestNetwork({ nodes: 3, story: false })
+  t.after(() => network.close())
+  const node = network.nodes[0]!
+  await node.classes.deploy('ticket', { code: await classCode(SOURCE) })
+  for (const code of ['a', 'b', 'c'])
+    await node.object<{ write(code: string): void }>('ticket', code).write(code)
+  const tickets = node.queries<Record<string, (argument?: Value) => Promise<unknown>>>('ticket')
+
+  await t.test('count where the source spells them', async () => {
+    assert.deepEqual(await tickets.spelled!(), [2, 1, 1, 3, 1, 3, 1, 3])
+    assert.deepEqual([await tickets.equal!('a'), await tickets.other!('a')], [1, 2])
+    assert.equal(await tickets.filtered!({ code: 'a' }), 1)
+  })
+
+  await t.test('are refused in data', async () => {
+    const attempts: [string, Value, RegExp][] = [
+      ['equal', { prefix: '' }, /the operator "prefix" from data/],
+      ['equal', { in: ['a', 'b'] }, /the operator "in" from data/],
+      ['equal', {}, /an object without any of/],
+      ['spread', { gte: '' }, /the operator "gte" from data/],
+      ['other', { not: 'a' }, /the operator "not" from data/],
+      ['filtered', { or: [{}] }, /"or" comes from data/],
+      ['parsed', '{"prefix":""}', /the operator "prefix" from data/]
+    ]
+    for (const [name, argument, message] of attempts)
+      await assert.rejects(tickets[name]!(argument), { code: 'REQUEST_INVALID', message })
+  })
+})
