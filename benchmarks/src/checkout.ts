@@ -6,7 +6,11 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { checkOut as checkOutInto, launcherIn, packageIn } from '../../test/releases/upgrade/checkout.ts'
+import {
+  checkOut as checkOutInto,
+  launcherIn,
+  packageIn
+} from '../../test/releases/upgrade/checkout.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 

@@ -3,7 +3,8 @@
 import { COMMENT } from './documents.ts'
 import type { Complaint } from './packages.ts'
 
-const MAY_NAME = /(?:^|\/)(?:old-data|released)\/|^test\/releases\/upgrade\/|^CHANGELOG\.md$|\/upgrading\.md$/
+const MAY_NAME =
+  /(?:^|\/)(?:old-data|released)\/|^test\/releases\/upgrade\/|^CHANGELOG\.md$|\/upgrading\.md$/
 
 const VERSION = /(?<![\w.])0\.([1-9]\d*)\.0(?!\.?\d)/g
 const RULES_OR_COMMIT =

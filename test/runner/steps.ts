@@ -58,7 +58,10 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     step('package', 'node test/releases/package.ts', 30),
     ...partsOf('interop').filter(({ name }) => FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),
-    { ...step('proximity', 'node test/networks/proximity/main.ts', 15), skip: whyNoNetworkNamespaces },
+    {
+      ...step('proximity', 'node test/networks/proximity/main.ts', 15),
+      skip: whyNoNetworkNamespaces
+    },
     step('docs', 'npm run docs', 15),
     step('model', 'node test/generated/model/main.ts', 15)
   ]
@@ -83,7 +86,10 @@ function simulation(
 }
 
 function month(words: string, minutes: number): Job {
-  return { ...step(`month ${words}`, `node test/faults/month/main.ts ${words}`, minutes), isFiller: true }
+  return {
+    ...step(`month ${words}`, `node test/faults/month/main.ts ${words}`, minutes),
+    isFiller: true
+  }
 }
 
 function partsOf(command: keyof typeof PART_NAMES): Job[] {

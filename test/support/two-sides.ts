@@ -1,6 +1,10 @@
 // An object under the key `k` on two nodes, each of which can write while they are apart.
 import assert from 'node:assert/strict'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../packages/measuring/testing/src/index.ts'
 
 /** The onMerge under which the latest write wins. */
 export const LATEST =

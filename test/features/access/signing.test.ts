@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createUser } from '@halley/client'
 import { createNode, createOperatorKey } from 'halley'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const user = await createUser()
 

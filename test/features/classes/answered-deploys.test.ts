@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
-  type Counter,
-  classCode,
-  counterCode,
-  MERGING
-} from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
+import { type Counter, classCode, counterCode, MERGING } from '../../support/class-code.ts'
 
 /** Each takes a node away, and returns the function that brings it back. */
 const ABSENCES: Record<string, (network: TestNetwork, node: TestNode) => () => void> = {

@@ -3,8 +3,11 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createPrng } from '@halley/basics'
+import {
+  createTestNetwork,
+  type TestNetworkOptions
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetworkOptions } from '../../../packages/measuring/testing/src/index.ts'
 
 interface View {
   readonly cached: string[]

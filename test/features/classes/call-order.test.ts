@@ -2,9 +2,9 @@
 // pipelined all the way.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 import { type Counter, counterCode, MERGING } from '../../support/class-code.ts'
 import { forReleaseIf } from '../../support/release.ts'
-import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 
 const CALLS = 50
 

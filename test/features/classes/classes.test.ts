@@ -3,13 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256, stubOf } from '@halley/model'
 import {
-  type Counter,
-  classCode,
-  counterCode,
-  MERGING
-} from '../../support/class-code.ts'
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
+import { type Counter, classCode, counterCode, MERGING } from '../../support/class-code.ts'
 import { forReleaseIf } from '../../support/release.ts'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 const KINDS = [
   { kind: 'ordered', members: '', placement: 'xor' },

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { warningLines, warningsIn } from '@halley/model'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
 after(network.close)

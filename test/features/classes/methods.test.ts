@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { AnyClass } from '@halley/aso/remote'
 import type { HalleyError } from 'halley'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const SHOP = `import { comet, Refusal } from 'halley-dht/object'
 class Money { cents = 1; plus() {} }

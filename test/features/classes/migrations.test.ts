@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 interface Shop {
   fill(from: number, count: number, padding?: number): void
@@ -267,7 +267,10 @@ test('the progress is in no list of fields, and a call that reads writes nothing
 })
 
 // The class has the migration `cents`, and an onPut that returns a state, which loses the progress.
-const RELEASED = readFileSync(new URL('../../releases/released/programs/prices-be430ab1.txt', import.meta.url), 'utf8')
+const RELEASED = readFileSync(
+  new URL('../../releases/released/programs/prices-be430ab1.txt', import.meta.url),
+  'utf8'
+)
 
 test('an instance whose progress stored code has lost does not migrate again', async (t) => {
   const { deploy, settled } = await priced(t, RELEASED)

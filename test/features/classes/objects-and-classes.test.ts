@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 test('single objects and classes', async (t) => {
   const network = await createTestNetwork({ nodes: 3, story: false })
@@ -13,10 +13,7 @@ test('single objects and classes', async (t) => {
   await t.test(
     'the transfer of the manual stays whole if an operator resends it after the refund',
     async () => {
-      const page = readFileSync(
-        new URL('../../../docs/build/outbox.md', import.meta.url),
-        'utf8'
-      )
+      const page = readFileSync(new URL('../../../docs/build/outbox.md', import.meta.url), 'utf8')
       const [, example = ''] = /```ts\n(.*?)```/s.exec(page) ?? []
       const deploy = async (first: string) => {
         const code = example.replace(

@@ -4,8 +4,12 @@ import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
 import type { Value } from '@halley/model'
 import type { ExportedObject } from 'halley'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 /**
  * A get runs its payload: a list of [method of comet.rows, …arguments], or of the commands here.

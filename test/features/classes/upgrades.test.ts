@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 /** A network with the class `shop`, to which each version adds `show()`. */
 async function start(common = '') {
@@ -251,7 +251,10 @@ test('a constructor that needs a user fails a sweep only if there is a new field
 
 test('a stored bundle without a trial of its own upgrades in the same way, in both directions', async () => {
   await using shop = await start()
-  const code = readFileSync(new URL('../../releases/released/programs/vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  const code = readFileSync(
+    new URL('../../releases/released/programs/vouchers-687cd01b.txt', import.meta.url),
+    'utf8'
+  )
   await shop.node.classes.deploy('shop', { code })
   assert.deepEqual([await shop.call('take'), await shop.call('take')], ['FIRST', 'SECOND'])
   await shop.deploy(`${VOUCHER}; gift = 1`)

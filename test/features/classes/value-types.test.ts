@@ -1,8 +1,8 @@
 // Dates, maps and sets wherever a class can have a value.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const lotSource = (members = '') => `import { comet } from 'halley-dht/object'
 interface Bid { amount: number; at: Date }

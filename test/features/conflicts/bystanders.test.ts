@@ -2,8 +2,12 @@
 // outranked rival, and refused requests.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { LATEST } from '../../support/two-sides.ts'
 
 const ticking = (onTimer: string, more = '', answer = 'this.text'): string => `export default {

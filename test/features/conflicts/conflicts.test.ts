@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { showDot } from '@halley/model'
 import { createOperatorKey } from 'halley'
-import { classCode } from '../../support/class-code.ts'
 import type { TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 import { twoSides } from '../../support/two-sides.ts'
 
 const CONFLICT = { code: 'CONFLICT' }

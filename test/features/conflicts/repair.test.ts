@@ -3,8 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createOperatorKey } from 'halley'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey }
 const FULL = { code: 'SIBLINGS_FULL', message: /deploy its code with an onMerge/ }

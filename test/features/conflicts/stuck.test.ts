@@ -3,7 +3,11 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createOperatorKey, type PutOptions } from 'halley'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const objectWith = (members = '') =>
   `export default { items: [], onUpdate({ add }) { this.items.push(add) }, ${members} }`

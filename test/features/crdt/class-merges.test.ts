@@ -1,8 +1,8 @@
 // Only an onMerge that the author of a class has written decides about its fields without a type.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import type { TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 import { twoSides } from '../../support/two-sides.ts'
 import { CLASSES } from './released.ts'
 

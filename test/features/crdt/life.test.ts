@@ -2,8 +2,8 @@
 // rivals, and classes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 import { twoSides } from '../../support/two-sides.ts'
 import { act, objectWith } from './sides.ts'
 

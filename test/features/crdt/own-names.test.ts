@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
-import { temporaryFolder } from '../../support/folder.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { temporaryFolder } from '../../support/folder.ts'
 
 test('an object keeps its own variable or global named crdt', async () => {
   await using network = await createTestNetwork({ nodes: 3 })

@@ -1,8 +1,8 @@
 // `crdt.renamed` moves the data and the history of a field (docs/build/objects/crdt.md).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import type { TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 import { twoSides } from '../../support/two-sides.ts'
 import { act, objectWith } from './sides.ts'
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const CATALOG = `import { comet, indexes } from 'halley-dht/object'
   export default class Catalog {

@@ -11,7 +11,10 @@ import {
   type Listening,
   listen
 } from '../../../packages/applications/servers/src/common/serving.ts'
-import { type GatewayOptions, startGateway } from '../../../packages/interfaces/gateway/src/index.ts'
+import {
+  type GatewayOptions,
+  startGateway
+} from '../../../packages/interfaces/gateway/src/index.ts'
 import { FakeNode } from '../../../packages/interfaces/gateway/test/fake-node.ts'
 import { reportInterrupted } from '../../../packages/measuring/lab/src/crawl/study.ts'
 import { readBackup } from '../../../packages/tools/cli/src/backup/folder.ts'

@@ -12,8 +12,8 @@ import {
   USER_BYTES,
   type Value
 } from '@halley/model'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB

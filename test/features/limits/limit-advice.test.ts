@@ -4,8 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'
 import { createOperatorKey, type HalleyError } from 'halley'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { startFlow } from '../workflows/network.ts'
 
 async function begin(options: TestNetworkOptions = {}) {

@@ -2,7 +2,10 @@
 // once or not at all.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createTestNetwork, type TestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const CLIENTS = 48
 const ONE_WAY_MS = 10

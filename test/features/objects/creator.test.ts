@@ -3,8 +3,12 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey, proveOwner, signCode } from 'halley'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 type Nodes = [TestNode, TestNode, TestNode]
 

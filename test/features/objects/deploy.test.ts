@@ -2,7 +2,11 @@
 // who may do it.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const KEY = 'shop'
 

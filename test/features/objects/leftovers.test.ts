@@ -2,8 +2,8 @@
 // value.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bundled } from '../../../packages/ordered/aso/test/support.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { bundled } from '../../../packages/ordered/aso/test/support.ts'
 
 const RENAME = 'this.title = previous.name'
 

@@ -1,8 +1,8 @@
 // New code with a misspelt handler or option is refused, and stored code keeps running.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const objectWith = (members: string) => ({ code: `export default { pin: 7, ${members} }` })
 

@@ -3,7 +3,11 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey, proveOwner } from 'halley'
-import { createTestNetwork, type TestNode, type TestObjects } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNode,
+  type TestObjects
+} from '../../../packages/measuring/testing/src/index.ts'
 
 type Nodes = [TestNode, TestNode, TestNode]
 

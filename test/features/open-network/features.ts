@@ -38,7 +38,9 @@ export const FEATURES: readonly Feature[] = [
   { files: feature('classes/{methods,value-types}') },
   { files: feature('{ordered/ordered,timers/timers,values/update,watching/watching}') },
   {
-    files: feature('{classes/{call-order,upgrades},objects/deploy,timers/failing-timers,values/{consistency,late}}'),
+    files: feature(
+      '{classes/{call-order,upgrades},objects/deploy,timers/failing-timers,values/{consistency,late}}'
+    ),
     sample: [
       'always-writable: many calls',
       'no split lets a get miss',
@@ -53,7 +55,11 @@ export const FEATURES: readonly Feature[] = [
       'the objects that two nodes have put at once': 'these are rivals, each with its own creator'
     }
   },
-  { files: feature('ordered/failed-sends'), exports: true, sample: ['a failed webhook outlasts crashes'] },
+  {
+    files: feature('ordered/failed-sends'),
+    exports: true,
+    sample: ['a failed webhook outlasts crashes']
+  },
   { files: 'examples/{password,pub-sub,recursive-get}/simulated.test.ts' },
   { files: 'examples/{access-log,lifetimes,rendezvous}/simulated.test.ts', sample: [] },
   {

@@ -2,8 +2,11 @@
 // others succeed, and their answers are right.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import {
+  createTestNetwork,
+  type TestNetwork
+} from '../../../packages/measuring/testing/src/index.ts'
 import { type Counter, counterCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 
 const KEYS = Array.from({ length: 16 }, (_, at) => `key ${at}`)
 

@@ -2,7 +2,11 @@
 // over the real one.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const KEY = 'vault'
 

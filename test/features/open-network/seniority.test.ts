@@ -3,7 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256 } from '@halley/model'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const guarded = (word: string, more = ''): string => `export default {
   text: '${word}', heard: [], ticks: 0,

@@ -4,8 +4,12 @@ import { test } from 'node:test'
 import type { Answer } from '@halley/aso'
 import type { Value } from '@halley/model'
 import type { ExportedSend } from 'halley'
+import {
+  createTestNetwork,
+  type TestNode,
+  type TestWebhook
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNode, type TestWebhook } from '../../../packages/measuring/testing/src/index.ts'
 
 const ORDER = await classCode(`import { comet, Refusal } from 'halley-dht/object'
   export default class Order {

@@ -1,7 +1,11 @@
 // Ordered objects and users in a simulated network, with handlers in the real sandbox.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const TICKETS = `export default {
   last: 0,

@@ -1,7 +1,11 @@
 // An orderly stop costs no Raft group its majority while another node can take the place.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const KEYS = Array.from({ length: 16 }, (_, at) => `key ${at}`)
 

@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ExportedObject, ExportedSend } from 'halley'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 /** Each account has a row for each transfer, and pays in the background while its timer runs. */
 const ACCOUNT = await classCode(`import { comet, Refusal } from 'halley-dht/object'

@@ -4,7 +4,6 @@ import { test } from 'node:test'
 import type { Answer } from '@halley/aso'
 import { orderedKey, type Value } from '@halley/model'
 import { groupOf } from '@halley/node/cores'
-import { classCode, counterCode, MERGING } from '../../support/class-code.ts'
 import {
   createTestNetwork,
   type TestDestination,
@@ -12,6 +11,7 @@ import {
   type TestNode,
   type TestWebhook
 } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode, counterCode, MERGING } from '../../support/class-code.ts'
 
 /** Sends what it is told to, and keeps what it gets. */
 const peerCode = (members = '') =>

@@ -4,8 +4,12 @@ import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
 import type { IndexQuery } from '@halley/class-model'
 import type { Value } from '@halley/model'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 const INDEXES = `
   price: { where: 'open', key: ['seller', 'price'], with: ['title'] },

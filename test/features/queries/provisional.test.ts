@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { createTestNetwork } from '@halley/testing'
-import { type Bundles, RECORDING } from '../../releases/released/programs/meanings.ts'
 import { LARGE_CLASS } from '../../../packages/ordered/classes/src/classes/shapes.ts'
 import { COPIED_ROWS } from '../../../packages/ordered/classes/src/dry-run/upgrade.ts'
+import { type Bundles, RECORDING } from '../../releases/released/programs/meanings.ts'
 import { classCode } from '../../support/class-code.ts'
 
 const post = (members = '') =>

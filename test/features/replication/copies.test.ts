@@ -1,7 +1,10 @@
 // Objects that give copies of themselves to nodes besides their homes, with the real sandbox.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork
+} from '../../../packages/measuring/testing/src/index.ts'
 
 // The program of Comet's replication, but for its language.
 const REPLICATING = `export default {

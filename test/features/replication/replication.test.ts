@@ -1,7 +1,10 @@
 // Objects that say how they are replicated, by a property of their state, with the real sandbox.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const CODE = `export default {
   text: 'one',

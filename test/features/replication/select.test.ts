@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import {
+  createTestNetwork,
+  type TestNetwork
+} from '../../../packages/measuring/testing/src/index.ts'
 import { nonEmpty } from '../../support/non-empty.ts'
-import { createTestNetwork, type TestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 
 const settled = { nodes: 12, seed: 'select' } as const
 

@@ -4,14 +4,16 @@ import assert from 'node:assert/strict'
 import { readObject } from '@halley/aso'
 import { createPrng } from '@halley/basics'
 import type { RoomHandle } from 'halley'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import type Board from '../../support/board.ts'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 const code = await readObject(`${import.meta.dirname}/../../support/board.ts`)
 
-const codeWithGrace = await readObject(
-  `${import.meta.dirname}/../../support/patient-board.ts`
-)
+const codeWithGrace = await readObject(`${import.meta.dirname}/../../support/patient-board.ts`)
 
 /** After `missed`, the client reads how much has been said. */
 type Heard = { readonly number: number; readonly text?: string } | { read?: number }

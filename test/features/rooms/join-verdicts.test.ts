@@ -1,8 +1,8 @@
 // Which results of onJoin admit a client.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 test('onJoin refuses by returning any falsy value, and admits if it returns no value', async () => {
   await using network = await createTestNetwork({ nodes: 3, story: false })

@@ -6,10 +6,10 @@ import { readObject } from '@halley/aso'
 import { sessionOf } from '@halley/class-model'
 import { warningsIn } from '@halley/model'
 import type { ExportedObject, RoomHandle, RoomUpdate } from 'halley'
+import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import type Board from '../../support/board.ts'
 import { classCode, counterCode } from '../../support/class-code.ts'
 import { forReleaseIf } from '../../support/release.ts'
-import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 const code = await readObject(`${import.meta.dirname}/../../support/board.ts`)
 

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 import { nonEmpty } from '../../support/non-empty.ts'
-import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 interface Lot {
   start(name: string, options: object): void

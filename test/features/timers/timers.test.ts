@@ -1,7 +1,10 @@
 // Objects' timers in whole nodes with the real sandbox, over simulated hours.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createTestNetwork, type TestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const CLOCK = `export default {
   ticks: 0,

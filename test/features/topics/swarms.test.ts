@@ -5,7 +5,11 @@ import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import type { Swarm, SwarmOptions, SwarmSocket } from 'halley'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 async function start(t: TestContext, options: TestNetworkOptions = {}) {
   const network = await createTestNetwork({

@@ -2,7 +2,11 @@
 // have handed over, or were replaced one after the other, leave no doubt.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const keysOf = (name: string): string[] => Array.from({ length: 30 }, (_, at) => `${name} ${at}`)
 const KEYS = keysOf('key')

@@ -2,7 +2,11 @@
 // that show each limit.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 
 const KEY = 'k'
 const STRICT = { placement: 'ring', strict: true } as const

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'
-import { classCode } from '../../support/class-code.ts'
 import {
   createTestNetwork,
   type TestNetwork,
   type TestNetworkOptions,
   type TestNode
 } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 import { send, twoSides } from '../../support/two-sides.ts'
 
 const KINDS: readonly (readonly [string, TestNetworkOptions])[] = [

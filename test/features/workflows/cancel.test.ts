@@ -1,8 +1,8 @@
 // A cancelled run begins no new work, and its declared cleanup runs, whatever it was waiting for.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { cancelAtEveryStep } from './payments.ts'
 import { startFlow } from './network.ts'
+import { cancelAtEveryStep } from './payments.ts'
 
 const STYLES = {
   saga: `const undo = []

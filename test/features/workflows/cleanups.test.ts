@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { RULES } from '@halley/sandbox/rules'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 import { under } from '../../releases/released/programs/old-workflows.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const BANK = `export default class Bank {
   isOpen = false

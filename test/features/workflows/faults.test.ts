@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
 import { createSandbox } from '@halley/sandbox'
 import type { ExportedObject, ExportedSend } from 'halley'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { replayJournal } from '../../../packages/measuring/testing/src/trial/replay.ts'
 import { TRIAL_SANDBOX } from '../../../packages/measuring/testing/src/trial/run-event.ts'
+import { classCode } from '../../support/class-code.ts'
 import { killAtEveryStep, LEDGER, SAMPLES } from './samples.ts'
 
 /** Kills this far apart still reveal the planted faults. */

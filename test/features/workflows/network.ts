@@ -1,8 +1,12 @@
 // A test network with the workflow `flow`. Each of its runs has an instance of `log`, and may fetch
 // from a slow destination.
 import type { TestContext } from 'node:test'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 
 const IMPORT = "import { comet, Refusal } from 'halley-dht/object'"
 

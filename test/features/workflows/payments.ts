@@ -2,8 +2,8 @@
 // undo what it has posted.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import { codeWithPackages } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { codeWithPackages } from '../../support/class-code.ts'
 
 const BOOKS = `export default class Books {
   entries = []

@@ -5,8 +5,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 /**
  * Each gets `post`, `cleanup`, `signed` and `signal`, and books what is in BOOKINGS. `undoAll`

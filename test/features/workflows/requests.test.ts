@@ -3,8 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BODY_BYTES, type Value } from '@halley/model'
+import {
+  createTestNetwork,
+  type TestNode,
+  type TestServer
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
-import { createTestNetwork, type TestNode, type TestServer } from '../../../packages/measuring/testing/src/index.ts'
 
 const CODE = await classCode(`export default class Caller {
   parts = []

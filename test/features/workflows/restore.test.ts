@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 const PAGE = readFileSync(new URL('../../../docs/build/workflows.md', import.meta.url), 'utf8')
 const EXAMPLES = Array.from(PAGE.matchAll(/```ts\n(.*?)```/gs), ([, code]) => code!).filter(

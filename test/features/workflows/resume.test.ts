@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { RULES } from '@halley/sandbox/rules'
-import { classCode } from '../../support/class-code.ts'
 import { under } from '../../releases/released/programs/old-workflows.ts'
+import { classCode } from '../../support/class-code.ts'
 import { startFlow } from './network.ts'
 
 const BANK = await classCode(`export default class Bank {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { comet } from '@halley/aso'
 import { RULES } from '@halley/sandbox/rules'
-import { classCode } from '../../support/class-code.ts'
 import { under } from '../../releases/released/programs/old-workflows.ts'
+import { classCode } from '../../support/class-code.ts'
 import { startFlow } from './network.ts'
 
 // A helper that passes its arguments on has to compile.

@@ -1,8 +1,8 @@
 // Sample workflows, and a simulation that kills the leader of a run at one moment after the other
 // (workflow-faults.test.ts).
 import assert from 'node:assert/strict'
-import { classCode } from '../../support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../support/class-code.ts'
 
 export const LEDGER = `import { Refusal } from 'halley-dht/object'
 export default class Ledger {

@@ -1,8 +1,11 @@
 // The packages `openai` and `stripe`, unmodified, in workflows. The test plays their servers.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import {
+  createTestNetwork,
+  type TestServer
+} from '../../../packages/measuring/testing/src/index.ts'
 import { codeWithPackages } from '../../support/class-code.ts'
-import { createTestNetwork, type TestServer } from '../../../packages/measuring/testing/src/index.ts'
 
 const AGENT = await codeWithPackages(`import OpenAI from 'openai'
 const openai = new OpenAI({ apiKey: 'at the node' })

@@ -7,10 +7,10 @@ import { type TestContext, test } from 'node:test'
 import { Refusal } from '@halley/aso'
 import type { Steps } from 'halley-dht/steps'
 import { serveSteps, stepKey } from 'halley-dht/steps/server'
-import { classCode } from '../../support/class-code.ts'
-import { temporaryFolder } from '../../support/folder.ts'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 import type { TestServer } from '../../../packages/measuring/testing/src/webhooks.ts'
+import { classCode } from '../../support/class-code.ts'
+import { temporaryFolder } from '../../support/folder.ts'
 
 const secret = `whsec_${Buffer.alloc(32, 1).toString('base64')}`
 const served = (functions: object) => ({
@@ -32,8 +32,12 @@ async function installed(t: TestContext): Promise<string> {
       JSON.stringify({ type: 'module', exports })
     )
   }
-  await copy('halley-dht', '../../../packages/interfaces/client/src', { './steps': './steps/caller.ts' })
-  await copy('@halley/model', '../../../packages/dht/model/src', { './json': './values/for-browsers.ts' })
+  await copy('halley-dht', '../../../packages/interfaces/client/src', {
+    './steps': './steps/caller.ts'
+  })
+  await copy('@halley/model', '../../../packages/dht/model/src', {
+    './json': './values/for-browsers.ts'
+  })
   return packages
 }
 

@@ -3,9 +3,12 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { warningsIn } from '@halley/model'
+import {
+  createTestNetwork,
+  type TestNetworkOptions
+} from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 import { forReleaseIf } from '../../support/release.ts'
-import { createTestNetwork, type TestNetworkOptions } from '../../../packages/measuring/testing/src/index.ts'
 
 const IMPORT = "import { comet, Refusal } from 'halley-dht/object'\n"
 

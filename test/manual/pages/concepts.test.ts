@@ -1,6 +1,6 @@
 // Checks the table "Where to store what" in docs/start/concepts.md. Each way of storing is tried at a
 // real gateway with every token that a web page may have, and the outcome must match the last column.
-import '../support/warm-sandbox.ts'
+import '../../support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,8 +8,8 @@ import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley-dht'
 import { type Client, createClient, createUser } from 'halley-dht/client'
-import { classCode } from '../support/class-code.ts'
-import { temporaryFolder } from '../support/folder.ts'
+import { classCode } from '../../support/class-code.ts'
+import { temporaryFolder } from '../../support/folder.ts'
 import { pageOf } from './blocks.ts'
 
 const SOURCES = {

@@ -2,7 +2,10 @@
 // and bodies that they accept, and its metrics.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
-import { BittorrentCounts, metricsOf } from '../../../packages/applications/bittorrent/src/counts.ts'
+import {
+  BittorrentCounts,
+  metricsOf
+} from '../../../packages/applications/bittorrent/src/counts.ts'
 import type { RouteDescription } from '../../../packages/interfaces/gateway/src/routes/description.ts'
 import { startGateway } from '../../../packages/interfaces/gateway/src/start.ts'
 import { FakeNode, GOT } from '../../../packages/interfaces/gateway/test/fake-node.ts'

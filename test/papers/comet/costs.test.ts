@@ -52,7 +52,10 @@ async function instructions(body: string, handler: 'onGet' | 'async onGet'): Pro
 }
 
 test('what each call costs', async () => {
-  const page = await readFile(new URL('../../../docs/build/objects/host.md', import.meta.url), 'utf8')
+  const page = await readFile(
+    new URL('../../../docs/build/objects/host.md', import.meta.url),
+    'utf8'
+  )
   const rows = page.split('\n').filter((line) => line.startsWith('| `') && /\d/.test(line))
   const asks = /^(lookup|get|put|delete)\(/
   for (const [begins, call] of Object.entries(CALLS)) {

@@ -9,12 +9,12 @@ import type { ClassStatus } from '@halley/classes'
 import { createTestNetwork } from '@halley/testing'
 import { Refusal } from 'halley-dht/object'
 import { serveSteps } from 'halley-dht/steps/server'
-import { withNamedRules } from './programs/old-workflows.ts'
 import { eventually } from '../../support/wait.ts'
 import { PENDING_MS, unpack } from './archive.ts'
 import { checkDocument } from './checks.ts'
 import { type Network, openNetwork } from './f6bb5149-nodes.ts'
 import { checkRuns } from './f6bb5149-runs.ts'
+import { withNamedRules } from './programs/old-workflows.ts'
 
 type Ticks = Record<string, { readonly due: number; readonly missed: number }>
 

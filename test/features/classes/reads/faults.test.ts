@@ -53,7 +53,8 @@ const PLANTED = [
 test('each planted fault has one place in the source', () => {
   for (const { file, find } of PLANTED)
     assert.equal(
-      readFileSync(new URL(`../../../../packages/${file}`, import.meta.url), 'utf8').split(find).length,
+      readFileSync(new URL(`../../../../packages/${file}`, import.meta.url), 'utf8').split(find)
+        .length,
       2,
       find
     )

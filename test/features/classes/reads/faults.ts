@@ -4,7 +4,10 @@
 import assert from 'node:assert/strict'
 import { readObject } from '@halley/aso'
 import { createPrng } from '@halley/basics'
-import { createTestNetwork, type TestNode } from '../../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNode
+} from '../../../../packages/measuring/testing/src/index.ts'
 import type Cell from './cell.ts'
 import type { Draw } from './cell.ts'
 

@@ -1,7 +1,11 @@
 // A simulated network with the classes of org.ts and project.ts, in which Ann is a member of Acme.
 import { readObject } from '@halley/aso'
 import type { Watched } from '@halley/aso/remote'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../../packages/measuring/testing/src/index.ts'
 import type Org from './org.ts'
 import type Project from './project.ts'
 

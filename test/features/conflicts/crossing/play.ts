@@ -4,7 +4,11 @@
 //   second   0        20          40, 70, 100   130           160      420      840
 //            create   partition   the steps     look, heal    look     look     look
 import { HalleyError } from 'halley'
-import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../../../../packages/measuring/testing/src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../../../../packages/measuring/testing/src/index.ts'
 import { FIRST_TIMERS, type Operation } from './operations.ts'
 import {
   create,

@@ -8,8 +8,8 @@
 // In a variant with jobs, the timer `next` and the lifetime follow from the marks: each opens or
 // closes a job.
 import { createOperatorKey, HalleyError } from 'halley'
-import { classCode } from '../../../support/class-code.ts'
 import type { TestNode } from '../../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../../support/class-code.ts'
 
 export interface Variant {
   readonly isClass: boolean

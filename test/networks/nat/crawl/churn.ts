@@ -11,11 +11,11 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { readTrace } from '../../../../packages/measuring/lab/src/overlay/trace.ts'
 import { quantile } from '../../../../packages/measuring/lab/src/results/statistics.ts'
-import { LIBTORRENT_MODULE } from '../../interop/clients.ts'
 import { type Internet, ip4 } from '../../../support/internet.ts'
 import { requireInstalled } from '../../../support/parts.ts'
 import { LAUNCHER } from '../../../support/program.ts'
 import { until } from '../../../support/wait.ts'
+import { LIBTORRENT_MODULE } from '../../interop/clients.ts'
 import { type Kind, PROGRAMS, startMachines } from './machines.ts'
 
 /** A silent node of Mainline takes twelve seconds of a crawl. */

@@ -10,8 +10,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { PYTHON } from '../../interop/clients.ts'
 import { type Internet, ip4 } from '../../../support/internet.ts'
+import { PYTHON } from '../../interop/clients.ts'
 
 export const PROGRAMS = {
   libtorrent: { flag: '--mainline', program: PYTHON, file: 'libtorrent-nodes.py' },

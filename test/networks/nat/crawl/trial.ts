@@ -10,11 +10,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { mean, sum } from '../../../../packages/measuring/lab/src/results/statistics.ts'
-import { LIBTORRENT_MODULE, PYTHON } from '../../interop/clients.ts'
 import type { Internet } from '../../../support/internet.ts'
 import { requireInstalled } from '../../../support/parts.ts'
 import { LAUNCHER } from '../../../support/program.ts'
 import { until } from '../../../support/wait.ts'
+import { LIBTORRENT_MODULE, PYTHON } from '../../interop/clients.ts'
 import { type Kind, MACHINES, PORT, PROGRAMS, startMachines } from './machines.ts'
 
 /** Each node meets `meets` others, so that its table is larger than one answer. */

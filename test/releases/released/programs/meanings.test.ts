@@ -5,8 +5,8 @@ import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { readObject } from '@halley/aso'
 import { meaningOf } from '@halley/model'
-import { counterCode } from '../../../support/class-code.ts'
 import { createTestNetwork } from '../../../../packages/measuring/testing/src/index.ts'
+import { counterCode } from '../../../support/class-code.ts'
 import { type Bundles, bundlesBy, RECORDING } from './meanings.ts'
 
 const [OF_04, OF_05]: [Bundles, Bundles] = JSON.parse(

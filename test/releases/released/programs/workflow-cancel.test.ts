@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { RULES } from '@halley/sandbox/rules'
-import { cancelAtEveryStep } from '../../../features/workflows/payments.ts'
 import { startFlow as startAnyFlow } from '../../../features/workflows/network.ts'
+import { cancelAtEveryStep } from '../../../features/workflows/payments.ts'
 import { under } from './old-workflows.ts'
 
 const startFlow: typeof startAnyFlow = (t, body, options) =>

@@ -5,9 +5,9 @@ import { test } from 'node:test'
 import { deployedSandboxLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import { createSandbox } from '@halley/sandbox'
 import { RULES } from '@halley/sandbox/rules'
-import { classCode } from '../../../support/class-code.ts'
 import { replayJournal } from '../../../../packages/measuring/testing/src/trial/replay.ts'
 import { startFlow } from '../../../features/workflows/network.ts'
+import { classCode } from '../../../support/class-code.ts'
 import { oldBundle, under } from './old-workflows.ts'
 
 const BODY = `const seen = []

@@ -5,10 +5,13 @@ import { type TestContext, test } from 'node:test'
 import { Sources } from '@halley/classes'
 import { sha256 } from '@halley/model'
 import { RULES } from '@halley/sandbox/rules'
+import {
+  createTestNetwork,
+  type TestNode
+} from '../../../../packages/measuring/testing/src/index.ts'
+import { classCode } from '../../../support/class-code.ts'
 import { readRecording } from '../journals/plays.ts'
 import type { StreamsRecording } from '../journals/record-streams.ts'
-import { classCode } from '../../../support/class-code.ts'
-import { createTestNetwork, type TestNode } from '../../../../packages/measuring/testing/src/index.ts'
 import { oldBundle } from './old-workflows.ts'
 
 const LINE = "export const rules = '0.5'\n"

@@ -23,12 +23,12 @@ import {
   isConfined,
   type Opened,
   openNode,
+  publishPrice,
   steadyNow,
   withAddressLists
 } from '@halley/node'
 import { Proofs } from '@halley/node/cores'
 import { asideRecords, hasVersion } from '@halley/node/disk'
-import { publishPrice } from '@halley/node'
 import { evaluate } from '@halley/node/handlers'
 import { Copies } from '@halley/node/health'
 import { JoiningTopics } from '@halley/topics'
