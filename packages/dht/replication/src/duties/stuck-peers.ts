@@ -5,14 +5,9 @@
 // objects precedes its answer with a notice for each kind: a `failed` message with the id 0, which
 // no RPC has. On an open network nodes neither send nor believe notices, because the keys are not
 // for strangers.
-import {
-  type Failure,
-  LruMap,
-  type Message,
-  type Millis,
-  type NodeId,
-  STUCK_KINDS
-} from '@halley/model'
+
+import { LruMap, type Millis } from '@halley/basics'
+import { type Failure, type Message, type NodeId, STUCK_KINDS } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import { MAX_KEYS, type StuckCount, type StuckObjects } from './stuck.ts'
 

@@ -1,7 +1,9 @@
 // The state of a request at its origin, the node that the client asked. origin.ts advances the
 // `Route`, and draws its states. failover.ts keeps its `Failures`, which stay empty if the first
 // node serves the request.
-import type { Caller, Cancel, ClientRequest, Failure, Millis, NodeId } from '@halley/model'
+
+import type { Cancel, Millis } from '@halley/basics'
+import type { Caller, ClientRequest, Failure, NodeId } from '@halley/model'
 import type { Check, PreferenceList } from '@halley/replication'
 import { mayWriteUnasked } from './permission.ts'
 import type { Progress } from './plan.ts'

@@ -3,9 +3,9 @@
 // and the last part says why the connection has ended. The other side is in
 // packages/interfaces/gateway/src/adapters/socket-rooms.ts.
 
+import { recoveryOf } from '@halley/aso/recovery'
 import type { Peer, RoomLink, RoomUpdate } from '@halley/aso/room'
 import { steadyMs } from '@halley/clock'
-import { recoveryOf } from '@halley/model/recovery'
 import type { Caller, CallerInit } from '../caller.ts'
 import { type Reply, withQuery } from '../connection.ts'
 import { checked, decoded, errorOf, HalleyError, invalidAnswer } from '../errors.ts'

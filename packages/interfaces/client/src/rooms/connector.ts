@@ -6,9 +6,9 @@
 //   the join was refused      The pause depends on the error (../recovery.ts). The same holds for a
 //                             repeated error that another node will not cure.
 
+import { recoveryOf } from '@halley/aso/recovery'
 import type { RoomError, RoomLink, RoomTransport, RoomUpdate } from '@halley/aso/room'
 import { steadyMs } from '@halley/clock'
-import { recoveryOf } from '@halley/model/recovery'
 import { jitteredBackoffMs, sleep } from '../connection.ts'
 import { HalleyError, retryAfterMs } from '../errors.ts'
 import { hasSignedOut, identityOf, type Login } from '../jwt.ts'
