@@ -42,7 +42,7 @@ interface Member {
 
 export class Batch implements TurnBatch {
   /** What the sandbox runs after the first turn's invocation. */
-  readonly behind: readonly LaterInvocation[]
+  readonly laterInvocations: readonly LaterInvocation[]
   readonly #counts: ObjectsCounts
   readonly #members: Member[]
   /** The member that was the last to take its outcome. */
@@ -94,7 +94,7 @@ export class Batch implements TurnBatch {
       hasWritten: false
     }))
     for (const { turn } of this.#members) turn.batch = this
-    this.behind = later.map((turn) => ({
+    this.laterInvocations = later.map((turn) => ({
       caller: turn.caller,
       payload: (turn.request as GetOrCall).payload,
       time: this.#time,

@@ -23,20 +23,20 @@ type EffectContent =
   | { readonly type: 'read'; readonly key: Key; readonly scope: ReadScope }
   | { readonly type: 'refresh'; readonly key: Key }
   /**
-   * Runs a handler, and the first few of those `behind` it in the same job (batch.ts). Answered by
-   * `finished`.
+   * Runs a handler, and the first few of `laterInvocations` in the same job (batch.ts).
+   * Answered by `finished`.
    */
   | {
       readonly type: 'sandbox.invoke'
       readonly invocation: Invocation
-      readonly behind?: readonly LaterInvocation[]
+      readonly laterInvocations?: readonly LaterInvocation[]
     }
   /**
-   * The turn has taken the outcome that a batch had ready for it. Only now does that run count, and
-   * appear in the object's log.
+   * The turn has accepted the outcome that a batch had ready for it. Only now does that run count,
+   * and appear in the object's log.
    */
   | {
-      readonly type: 'sandbox.taken'
+      readonly type: 'sandbox.accepted'
       readonly invocation: Invocation
       readonly outcome: LaterOutcome
     }

@@ -136,10 +136,10 @@ export type LaterInvocation = Pick<Invocation, 'caller' | 'time' | 'seed'> & {
 }
 
 /** The invocations of a batch. Each has the state of the first. */
-export function batchOf(first: Invocation, behind: readonly LaterInvocation[]): Invocation[] {
+export function batchOf(first: Invocation, later: readonly LaterInvocation[]): Invocation[] {
   return [
     first,
-    ...behind.map(({ caller, payload, time, seed }) => ({ ...first, caller, payload, time, seed }))
+    ...later.map(({ caller, payload, time, seed }) => ({ ...first, caller, payload, time, seed }))
   ]
 }
 
@@ -270,7 +270,7 @@ export type Outcome = Succeeded | Failed
 export type LaterOutcome = Outcome & {
   /**
    * Writes the run's log lines into the object's log. The core never calls it, but passes it back
-   * in `sandbox.taken`.
+   * in `sandbox.accepted`.
    */
   readonly writeLog?: () => void
 }

@@ -402,25 +402,25 @@ export class Objects {
    * (batch.ts), or undefined. Call it once, after all events that came together with the turn have
    * arrived.
    */
-  behind(id: number): readonly LaterInvocation[] | undefined {
+  formBatch(id: number): readonly LaterInvocation[] | undefined {
     const turn = this.#turnOf(id)
     return turn?.phase === 'deciding' ? this.#handlerRuns.formBatch(turn) : undefined
   }
 
   /**
    * Answers `sandbox.invoke` and `sandbox.resume`.
-   * @param behind the outcomes of the later invocations that have run
+   * @param laterOutcomes those of the later invocations that have run
    */
   finished(
     id: number,
     result: Outcome | Waiting,
     now: Millis,
-    behind: readonly LaterOutcome[] = []
+    laterOutcomes: readonly LaterOutcome[] = []
   ): void {
     const turn = this.#turnOf(id)
     if (turn?.phase !== 'deciding') return
     this.#now = now
-    this.#handlerRuns.finished(turn, result, behind)
+    this.#handlerRuns.finished(turn, result, laterOutcomes)
   }
 
   /**

@@ -280,7 +280,7 @@ function showEffect(effect: ObjectsEffect): string {
       return `${head} #${id} ${type} ${key}${nodes === undefined ? '' : `@${nodes}`}${depth}`
     }
     case 'readInstance':
-    case 'sandbox.taken':
+    case 'sandbox.accepted':
       return head
     case 'sandbox.invoke':
       return `${head} ${showInvocation(effect.invocation)}`

@@ -256,29 +256,29 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
   // `Time` advances the simulation while the test awaits something, and stops it while this
-  // function runs handlers in the real sandbox. `behind` are further events of the same object,
+  // function runs handlers in the real sandbox. `later` are further events of the same object,
   // which run in the same job.
-  const time = new Time(async (id, invocation, behind) => {
-    const [outcome, ...later] = await evaluateJob(handlersOf(id).sandbox, invocation, behind, {
+  const time = new Time(async (id, invocation, later) => {
+    const [outcome, ...rest] = await evaluateJob(handlersOf(id).sandbox, invocation, later, {
       id,
       address: addressOf(id),
-      whereabouts: () => new Map(simulation.nodes.map((name) => [name, addressOf(name)])),
+      nodeAddresses: () => new Map(simulation.nodes.map((name) => [name, addressOf(name)])),
       coordinates: simulation.coordinates(id),
       logs: logs.get(id),
       dropsCache,
       operators
     })
     // The real CPU time of a handler is dropped, because it would make each run different.
-    return [{ ...outcome, micros: 0 }, behind && later.map((one) => ({ ...one, micros: 0 }))]
+    return [{ ...outcome, micros: 0 }, later && rest.map((one) => ({ ...one, micros: 0 }))]
   })
   // A class's source is resolved before the handler is queued, because fetching it may take
   // simulated time, which stops while a handler runs.
-  const handle: Handle = (id, invocation, yielded, behind) => {
+  const handle: Handle = (id, invocation, yielded, later) => {
     const found =
       'chain' in invocation ? invocation : nodeParts.get(id)!.classes.sources.resolve(invocation)
-    if (!(found instanceof Promise)) return time.handle(id, found, yielded, behind)
+    if (!(found instanceof Promise)) return time.handle(id, found, yielded, later)
     void found.then((late) =>
-      'failure' in late ? yielded(late) : time.handle(id, late, yielded, behind)
+      'failure' in late ? yielded(late) : time.handle(id, late, yielded, later)
     )
   }
   const servers = serversOf(options.servers)

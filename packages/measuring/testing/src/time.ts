@@ -27,7 +27,7 @@ interface Waiting {
 export type Run = (
   node: Invoked[0],
   invocation: Invoked[1],
-  behind: Invoked[3]
+  later: Invoked[3]
 ) => Promise<Parameters<Invoked[2]>>
 
 /** Largest step in which time advances if nobody waits for a certain moment, in milliseconds. */
@@ -187,7 +187,7 @@ export class Time {
   async #runHandlers(): Promise<void> {
     const invoked = this.#invoked.splice(0)
     const outcomes = await Promise.all(
-      invoked.map(([node, invocation, , behind]) => this.#run(node, invocation, behind))
+      invoked.map(([node, invocation, , later]) => this.#run(node, invocation, later))
     )
     const hasEffects = outcomes.some(
       ([outcome]) => outcome.ok && !('chain' in outcome) && hasSideEffects(outcome)

@@ -59,7 +59,7 @@ export class HandlerRuns {
    * Turns that have taken their outcome from a batch. A loop continues them, because a recursion
    * would be as deep as the batch is long.
    */
-  readonly #taken: { readonly turn: Turn; readonly outcome: Outcome }[] = []
+  readonly #accepted: { readonly turn: Turn; readonly outcome: Outcome }[] = []
 
   constructor(
     parts: TurnParts,
@@ -79,7 +79,7 @@ export class HandlerRuns {
     const outcome = turn.batch?.take(turn, invocation)
     turn.phase = 'deciding'
     if (outcome === undefined) this.#sendToSandbox(turn, invocation)
-    else this.#takeFromBatch(turn, invocation, outcome)
+    else this.#acceptFromBatch(turn, invocation, outcome)
   }
 
   #sendToSandbox(turn: Turn, invocation: Mutable<Invocation>): void {
@@ -91,14 +91,14 @@ export class HandlerRuns {
     emit({ type: 'sandbox.invoke', turn: turn.id, invocation: turn.invocation })
   }
 
-  #takeFromBatch(turn: Turn, invocation: Invocation, outcome: LaterOutcome): void {
+  #acceptFromBatch(turn: Turn, invocation: Invocation, outcome: LaterOutcome): void {
     turn.invocation = invocation
-    this.#parts.emit({ type: 'sandbox.taken', turn: turn.id, invocation, outcome })
-    const isLoopRunning = this.#taken.length > 0
-    this.#taken.push({ turn, outcome })
+    this.#parts.emit({ type: 'sandbox.accepted', turn: turn.id, invocation, outcome })
+    const isLoopRunning = this.#accepted.length > 0
+    this.#accepted.push({ turn, outcome })
     if (isLoopRunning) return
-    for (const next of this.#taken) this.#onResult(next.turn, next.outcome)
-    this.#taken.length = 0
+    for (const next of this.#accepted) this.#onResult(next.turn, next.outcome)
+    this.#accepted.length = 0
   }
 
   /**
@@ -110,16 +110,16 @@ export class HandlerRuns {
     const queue = mailboxes.queue(first.request.key)
     if (queue.length === 0) return undefined
     const queuedTurns = queue.values().map((id) => turns.get(id) as Turn)
-    return Batch.of(first, queuedTurns, seeds, counts)?.behind
+    return Batch.of(first, queuedTurns, seeds, counts)?.laterInvocations
   }
 
   // ── the sandbox answers ──
 
-  /** @param behind the outcomes of the later turns of the batch */
-  finished(turn: Turn, result: Outcome | Waiting, behind: readonly LaterOutcome[]): void {
+  /** @param laterOutcomes those of the later turns of the batch */
+  finished(turn: Turn, result: Outcome | Waiting, laterOutcomes: readonly LaterOutcome[]): void {
     this.#parts.accounting.spending.returned(turn.id)
-    const hasRunAlone = isSuspended(result) || behind.length === 0
-    turn.batch?.ran(hasRunAlone ? [] : [result, ...behind])
+    const hasRunAlone = isSuspended(result) || laterOutcomes.length === 0
+    turn.batch?.ran(hasRunAlone ? [] : [result, ...laterOutcomes])
     this.#onResult(turn, result)
   }
 

@@ -14,15 +14,15 @@ export function withCaches(handle: Handle): Handle {
     outcome.ok && 'state' in outcome
       ? { ...outcome, cacheStamp: heaps.push(outcome.state) - 1 }
       : outcome
-  return (node, asked, yielded, behind) => {
+  return (node, asked, yielded, later) => {
     if ('chain' in asked || !isOrdered(asked.key) || !EVENTS.has(asked.event))
-      return handle(node, asked, yielded, behind)
+      return handle(node, asked, yielded, later)
     const state = heaps[asked.cacheStamp ?? -1]
     handle(
       node,
       state === undefined ? asked : { ...asked, state },
       (outcome, later) => yielded(stamped(outcome), later?.map(stamped)),
-      behind
+      later
     )
   }
 }

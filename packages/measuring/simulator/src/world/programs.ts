@@ -23,9 +23,9 @@ import { diaryHandlers } from './diary.ts'
 export type Invocation = Extract<Effect, { type: 'sandbox.invoke' }>['invocation']
 export type Resumption = Extract<Effect, { type: 'sandbox.resume' }>['resumption']
 export type LaterInvocation = NonNullable<
-  Extract<Effect, { type: 'sandbox.invoke' }>['behind']
+  Extract<Effect, { type: 'sandbox.invoke' }>['laterInvocations']
 >[number]
-export type LaterOutcome = Extract<Effect, { type: 'sandbox.taken' }>['outcome']
+export type LaterOutcome = Extract<Effect, { type: 'sandbox.accepted' }>['outcome']
 export type Outcome = Extract<Input, { type: 'sandbox.finished' }>['outcome']
 
 /** The properties of an object, as its handlers see them. */

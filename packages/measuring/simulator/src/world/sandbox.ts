@@ -37,13 +37,13 @@ import type { EventBody, Trace } from './trace.ts'
 
 /**
  * Runs a handler for a node, or resumes one that waited for an answer. It passes the outcome to
- * `yielded`, with those of as many invocations `behind` it as it chooses to run in the same job.
+ * `yielded`, with those of as many `later` invocations as it chooses to run in the same job.
  */
 export type Handle = (
   node: NodeId,
   asked: Invocation | Resumption,
-  yielded: (outcome: Outcome, behind?: readonly LaterOutcome[]) => void,
-  behind?: readonly LaterInvocation[]
+  yielded: (outcome: Outcome, laterOutcomes?: readonly LaterOutcome[]) => void,
+  later?: readonly LaterInvocation[]
 ) => void
 
 /** Called with each handler outcome that a node rejects. */
@@ -72,16 +72,16 @@ export class Sandbox {
     const { turn } = effect
     switch (effect.type) {
       case 'sandbox.invoke': {
-        const { invocation, behind } = effect
+        const { invocation, laterInvocations: offered } = effect
         const { key, event, timer } = invocation
         trace.add(host.id, { type: 'invoking', turn, key, event, ...(timer && { tick: timer }) })
         // A real job may end after any invocation, when it has done enough work.
         const later =
-          behind && prng.chance(0.3) ? behind.slice(0, prng.below(behind.length)) : behind
+          offered && prng.chance(0.3) ? offered.slice(0, prng.below(offered.length)) : offered
         return this.#run(host, turn, invocation, later)
       }
       // The handler has already run in a batch. It is traced now, when the node takes its outcome.
-      case 'sandbox.taken': {
+      case 'sandbox.accepted': {
         const { key, event } = effect.invocation
         effect.outcome.writeLog?.()
         trace.add(host.id, { type: 'invoking', turn, key, event, isBatched: true })
@@ -105,12 +105,17 @@ export class Sandbox {
     const { life, id } = host
     const { handle, handling, agenda, trace, prng } = this.#init
     const invocation = 'chain' in asked ? asked.invocation : asked
-    const yielded: Parameters<Handle>[2] = (outcome, behind) => {
+    const yielded: Parameters<Handle>[2] = (outcome, laterOutcomes) => {
       agenda.after(draw(handling, prng), () => {
         if (life !== host.life || !host.isUp) return
         host.hangs.sandbox.pass(() => {
           trace.add(id, invoked(turn, invocation, outcome))
-          host.take({ type: 'sandbox.finished', turn, outcome, ...(behind && { behind }) })
+          host.take({
+            type: 'sandbox.finished',
+            turn,
+            outcome,
+            ...(laterOutcomes && { laterOutcomes })
+          })
         })
       })
     }
@@ -160,25 +165,25 @@ const HANDLERS = {
 } as const
 
 /** The stand-in for the sandbox. It runs the program and passes on its outcome at once. */
-export const handleAtOnce: Handle = (_, asked, yielded, behind) => {
+export const handleAtOnce: Handle = (_, asked, yielded, later) => {
   const outcome = 'chain' in asked ? resumeProgram(asked) : runProgram(asked, [])
-  if ('chain' in asked || 'chain' in outcome || behind === undefined) yielded(outcome)
-  else yielded(outcome, runBehind(asked, outcome, behind))
+  if ('chain' in asked || 'chain' in outcome || later === undefined) yielded(outcome)
+  else yielded(outcome, runLater(asked, outcome, later))
 }
 
 /**
  * Runs each later invocation of a batch on what the successful ones before it have left, as the
  * real sandbox does.
  */
-function runBehind(
+function runLater(
   first: Invocation,
   ofFirst: LaterOutcome,
-  behind: readonly LaterInvocation[]
+  invocations: readonly LaterInvocation[]
 ): LaterOutcome[] {
   const outcomes = [ofFirst]
   const attachments = first.attachments && new ChangedAttachments(first.attachments)
   let object = attachments === undefined ? first : { ...first, attachments }
-  for (const later of behind) {
+  for (const later of invocations) {
     const last = outcomes.at(-1) as LaterOutcome
     if (last.ok) {
       if (last.deleteSelf) break

@@ -494,7 +494,7 @@ export class World {
       case 'storage.timers':
         return host.after(LISTING_MS, () => answer(disk.timers.page(effect)))
       case 'sandbox.invoke':
-      case 'sandbox.taken':
+      case 'sandbox.accepted':
       case 'sandbox.resume':
       case 'sandbox.drop':
       case 'sandbox.rejected':

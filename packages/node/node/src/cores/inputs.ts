@@ -35,7 +35,7 @@ export interface FinishedInput {
   readonly turn: number
   readonly outcome: Outcome | Waiting
   /** The outcomes of those later invocations of a batch that have run. */
-  readonly behind?: readonly LaterOutcome[]
+  readonly laterOutcomes?: readonly LaterOutcome[]
 }
 
 export type Input =

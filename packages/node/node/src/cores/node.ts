@@ -466,8 +466,8 @@ export class Node {
       if (effect.type !== 'sandbox.invoke') continue
       // Calls that are queued behind this one go to the sandbox with it, as a batch. They are known
       // only now, at the end of the step.
-      const behind = this.#objects.behind(effect.turn)
-      if (behind !== undefined) effects[at] = { ...effect, behind }
+      const laterInvocations = this.#objects.formBatch(effect.turn)
+      if (laterInvocations !== undefined) effects[at] = { ...effect, laterInvocations }
     }
     return effects
   }
@@ -719,8 +719,8 @@ export class Node {
         return replication.validated(input.id, input.verdict, now)
       case 'sandbox.finished':
         // The outcomes of a batch are discarded if one of its handlers has read damaged rows.
-        return input.behind === undefined || this.#ordered.isBatchSound(input.turn)
-          ? this.#objects.finished(input.turn, input.outcome, now, input.behind)
+        return input.laterOutcomes === undefined || this.#ordered.isBatchSound(input.turn)
+          ? this.#objects.finished(input.turn, input.outcome, now, input.laterOutcomes)
           : this.#objects.unfinished(input.turn, now)
       case 'node.symptom':
         this.stalls.set(input.symptom, input.isPresent)

@@ -56,7 +56,12 @@ import { feedIndex } from './disk/disk-index.ts'
 import { storeMembership } from './disk/membership-file.ts'
 import { orderEvent, writeOrder } from './disk/order-disk.ts'
 import { diskSources } from './disk/sources.ts'
-import { type HandlerParts, Job, type RunEffect, taken } from './handlers/job.ts'
+import {
+  type HandlerParts,
+  HandlerRunner,
+  type RunEffect,
+  recordAccepted
+} from './handlers/runner.ts'
 import { Validators } from './handlers/validators.ts'
 import type { OperatorRequests } from './operator-requests.ts'
 import { OrderOnDemand } from './order-on-demand.ts'
@@ -549,8 +554,8 @@ export class Driver {
       case 'sandbox.resume':
         if (this.#queuedHandlers.push({ effect, request }) === 1) queueMicrotask(this.#runHandlers)
         return
-      case 'sandbox.taken':
-        return taken(this.#init, effect, network.self)
+      case 'sandbox.accepted':
+        return recordAccepted(this.#init, effect, network.self)
       case 'order.write':
         return void writeOrder(storage, effect).then(this.#gather)
       case 'client.waits':
@@ -636,14 +641,14 @@ export class Driver {
     else this.#answer(client, response)
   }
 
-  // Runs the handlers of all inputs that arrived together as one job. The interpreter then stays in
-  // the CPU caches, so each handler is faster.
+  // Runs the handlers of all inputs that arrived together back to back. The interpreter then stays
+  // in the CPU caches, so each handler is faster.
   readonly #runHandlers = (): void => {
     const queued = this.#queuedHandlers
     if (queued.length === 0) return
     this.#queuedHandlers = []
-    const job = new Job(this.#init, this.#network as Network)
-    const answers = queued.map(({ effect }) => this.#runHandler(effect, job))
+    const runner = new HandlerRunner(this.#init, this.#network as Network)
+    const answers = queued.map(({ effect }) => this.#runHandler(effect, runner))
     // The results that are ready enter the cores as one batch. The others are fed one by one: late
     // ones when they are done, and traced ones with their request.
     const inputs = answers.filter((answer, at): answer is FinishedInput => {
@@ -655,12 +660,12 @@ export class Driver {
     if (inputs.length > 0) this.feed({ type: 'batch', inputs })
   }
 
-  #runHandler(effect: RunEffect, job: Job): FinishedInput | Promise<FinishedInput> {
-    if (effect.type === 'sandbox.resume') return job.run(effect, effect.resumption)
+  #runHandler(effect: RunEffect, runner: HandlerRunner): FinishedInput | Promise<FinishedInput> {
+    if (effect.type === 'sandbox.resume') return runner.run(effect, effect.resumption)
     const resolved = this.#init.classes?.().sources.resolve(effect.invocation) ?? effect.invocation
     return resolved instanceof Promise
-      ? runWhenResolved(job, effect, resolved)
-      : job.run(effect, resolved)
+      ? runWhenResolved(runner, effect, resolved)
+      : runner.run(effect, resolved)
   }
 
   /**
@@ -751,14 +756,14 @@ const MAX_TRACKED_RPCS = 10_000
 const HELD_MS = 20
 
 async function runWhenResolved(
-  job: Job,
+  runner: HandlerRunner,
   effect: RunEffect,
   resolved: Promise<Invocation | Failed>
 ): Promise<FinishedInput> {
   const found = await resolved
   return 'failure' in found
     ? { type: 'sandbox.finished', turn: effect.turn, outcome: found }
-    : job.run(effect, found)
+    : runner.run(effect, found)
 }
 
 function closest(

@@ -40,7 +40,7 @@ function remembering(max?: number): { node: NodeFacts; cache: GetCache; hits: ()
   let hits = 0
   const cache = new GetCache(() => hits++, max)
   return {
-    node: { ...NODE, logs: new Logs(() => 5), recollections: cache },
+    node: { ...NODE, logs: new Logs(() => 5), getCache: cache },
     cache,
     hits: () => hits
   }
@@ -215,11 +215,11 @@ describe('what is kept', () => {
     const asked = Array.from({ length: 200 }, (_, at) => invocation({ key: `k${at}` }))
     const [first] = asked as [Invocation]
     for (const one of asked) {
-      cache.note(one, NODE, yielded(new Uint8Array(1_000)))
+      cache.add(one, NODE, yielded(new Uint8Array(1_000)))
       assert.ok(cache.bytes <= max)
-      assert.ok(cache.of(first, NODE), 'the one that is asked for all the time')
+      assert.ok(cache.find(first, NODE), 'the one that is asked for all the time')
     }
-    const known = asked.filter((one) => cache.of(one, NODE) !== undefined)
+    const known = asked.filter((one) => cache.find(one, NODE) !== undefined)
     assert.ok(known.length > 10 && known.length < 100)
     assert.deepEqual(known, [first, ...asked.slice(1 - known.length)])
   })
@@ -229,8 +229,8 @@ describe('what is kept', () => {
     const asked = Array.from({ length: 3 * MAX_RESULTS_PER_OBJECT }, (_, at) =>
       invocation({ caller: { id: `c${at}` } })
     )
-    for (const one of asked) cache.note(one, NODE, yielded(new Uint8Array(1_000)))
-    const known = asked.filter((one) => cache.of(one, NODE) !== undefined)
+    for (const one of asked) cache.add(one, NODE, yielded(new Uint8Array(1_000)))
+    const known = asked.filter((one) => cache.find(one, NODE) !== undefined)
     assert.deepEqual(known, asked.slice(-MAX_RESULTS_PER_OBJECT))
     const each = cache.bytes / MAX_RESULTS_PER_OBJECT
     assert.ok(each > 1_000 + 2 * SOURCE.length && each < 4_000)
@@ -238,8 +238,8 @@ describe('what is kept', () => {
 
   it('is forgotten altogether where it alone is too much', () => {
     const cache = new GetCache(undefined, 5_000)
-    cache.note(invocation(), NODE, yielded(new Uint8Array(10_000)))
-    assert.equal(cache.of(invocation(), NODE), undefined)
+    cache.add(invocation(), NODE, yielded(new Uint8Array(10_000)))
+    assert.equal(cache.find(invocation(), NODE), undefined)
     assert.equal(cache.bytes, 0)
   })
 
@@ -247,8 +247,8 @@ describe('what is kept', () => {
     const cache = new GetCache()
     const message = new Uint8Array(1_000_000)
     const state = message.subarray(10, 20)
-    cache.note(invocation({ state }), NODE, yielded(message.subarray(5, 6)))
-    const found = cache.of(invocation({ state: new Uint8Array(10) }), NODE)
+    cache.add(invocation({ state }), NODE, yielded(message.subarray(5, 6)))
+    const found = cache.find(invocation({ state: new Uint8Array(10) }), NODE)
     assert.equal(found?.state.buffer.byteLength, 10)
     assert.equal(found?.reply?.buffer.byteLength, 1)
   })

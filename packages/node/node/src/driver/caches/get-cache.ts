@@ -61,7 +61,6 @@ interface CachedObject {
  */
 const USES_PER_LRU_UPDATE = 16
 
-/** index.ts exports this class under the public name `Recollections`. */
 export class GetCache {
   readonly #byKey = new LruMap<Key, CachedObject>(Number.POSITIVE_INFINITY)
   readonly #max: number
@@ -69,11 +68,11 @@ export class GetCache {
   #bytes = 0
 
   /**
-   * @param found called for each get that the cache answers
+   * @param onHit called for each get that the cache answers
    * @param max size in bytes
    */
-  constructor(found: () => void = () => undefined, max = MAX_BYTES) {
-    this.#onHit = found
+  constructor(onHit: () => void = () => undefined, max = MAX_BYTES) {
+    this.#onHit = onHit
     this.#max = max
   }
 
@@ -83,7 +82,7 @@ export class GetCache {
   }
 
   /** The cached outcome of an identical invocation, or undefined. */
-  of(invocation: Invocation, node: NodeAddress): Succeeded | undefined {
+  find(invocation: Invocation, node: NodeAddress): Succeeded | undefined {
     const object = invocation.event === 'get' ? this.#byKey.peek(invocation.key) : undefined
     if (object === undefined) return undefined
     const { gets } = object
@@ -97,7 +96,7 @@ export class GetCache {
   }
 
   /** Caches the outcome of a repeatable run. */
-  note(invocation: Invocation, node: NodeAddress, outcome: Succeeded): void {
+  add(invocation: Invocation, node: NodeAddress, outcome: Succeeded): void {
     if (!isCacheable(invocation, outcome)) return
     const { key } = invocation
     const given = inputsOf(invocation)

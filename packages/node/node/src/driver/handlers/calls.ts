@@ -67,10 +67,10 @@ function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
   }
 }
 
-/** @param whereabouts the addresses of nodes, if known */
-export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses): SandboxResult {
+/** @param nodeAddresses the addresses of nodes, if known */
+export function resultOf(result: CallResult, nodeAddresses?: () => NodeAddresses): SandboxResult {
   const { id } = result
-  if (result.ok) return { id, ok: true, ...answerOf(result.answer, whereabouts) }
+  if (result.ok) return { id, ok: true, ...answerOf(result.answer, nodeAddresses) }
   const { code, message } = result.failure
   return { id, ok: false, error: { code, message } }
 }
@@ -78,13 +78,13 @@ export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses):
 // An empty result resolves the handler's promise with undefined.
 function answerOf(
   answer: CallAnswer,
-  whereabouts: (() => NodeAddresses) | undefined
+  nodeAddresses: (() => NodeAddresses) | undefined
 ): { value?: Value } {
   if ('absent' in answer) return {}
   if ('value' in answer)
     return { value: decodeBoxed(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
   if ('nodes' in answer)
-    return { value: describeNodes(answer.nodes, whereabouts, answer.unreachable) }
+    return { value: describeNodes(answer.nodes, nodeAddresses, answer.unreachable) }
   return { value: answer.answers.map(nodeAnswer) }
 }
 
@@ -119,10 +119,10 @@ export function nodeAddressesOf(
 /** Nodes as handlers see them. */
 export function describeNodes(
   ids: readonly string[],
-  whereabouts: (() => NodeAddresses) | undefined,
+  nodeAddresses: (() => NodeAddresses) | undefined,
   unreachable?: readonly string[]
 ): Value {
-  const known = whereabouts?.()
+  const known = nodeAddresses?.()
   return ids.map((id) => ({
     id,
     ...defined({ address: known?.get(id), unreachable: unreachable?.includes(id) })

@@ -1,5 +1,5 @@
 // Runs handlers in the sandbox, with the cache of gets in front. The node's state machines (the
-// cores) ask for that through job.ts.
+// cores) ask for that through runner.ts.
 //
 //   invocation ──► cache of gets ──miss──► sandbox-event.ts ──► sandbox
 //              ──► translate-outcome.ts ──► outcome
@@ -73,7 +73,7 @@ export function evaluate(
  * What is kept while a handler is suspended, to build its outcome: the invocation with the source
  * of its class, and its changes of rows so far.
  */
-interface Begun {
+interface SuspendedRun {
   readonly invocation: Invocation
   rows(): RowTransaction | undefined
 }
@@ -81,19 +81,19 @@ interface Begun {
 export type JobOutcomes = readonly [Outcome | Waiting, ...LaterOutcome[]]
 
 /**
- * Runs an invocation as `evaluate` does, and then the first few of the invocations `behind` it
+ * Runs an invocation as `evaluate` does, and then the first few of the `later` invocations
  * (dht/objects/src/batch.ts).
  */
 export function evaluateJob(
   sandbox: Sandbox,
   asked: Invocation | Resumption,
-  behind: readonly LaterInvocation[] | undefined,
+  later: readonly LaterInvocation[] | undefined,
   node: NodeFacts
 ): JobOutcomes | Promise<JobOutcomes> {
   if ('chain' in asked) return resume(sandbox, asked, node).then((outcome) => [outcome])
   const outcomes = isWorkflow(asked.source)
     ? evaluateWorkflow(sandbox, asked, node)
-    : evaluateBatch(sandbox, behind === undefined ? [asked] : batchOf(asked, behind), node)
+    : evaluateBatch(sandbox, later === undefined ? [asked] : batchOf(asked, later), node)
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }
 
@@ -104,7 +104,7 @@ export function evaluateJob(
 function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFacts) {
   return evaluateRun(invocation, (one) => {
     const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
-    return evaluateBatch(sandbox, [one], { ...node, recollections: undefined, dropsCache })
+    return evaluateBatch(sandbox, [one], { ...node, getCache: undefined, dropsCache })
   })
 }
 
@@ -115,7 +115,7 @@ function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFa
  *
  * Returns the outcomes of the first few, at least one; the others have not run (`Batch`, in the
  * sandbox's contract). A `Waiting` comes alone. Only the first invocation's lines are logged at
- * once. Each later outcome holds its lines until the cores accept it (`taken` in job.ts).
+ * once. Each later outcome holds its lines until the cores accept it (runner.ts).
  */
 export function evaluateBatch(
   sandbox: Sandbox,
@@ -125,7 +125,7 @@ export function evaluateBatch(
   // If the batch begins with cached gets, only those are answered.
   const outcomes: (Outcome | Waiting)[] = []
   for (const invocation of invocations) {
-    const cached = node.recollections?.of(invocation, node)
+    const cached = node.getCache?.find(invocation, node)
     if (cached === undefined) break
     outcomes.push(cached)
   }
@@ -140,7 +140,7 @@ class Evaluation {
   readonly #node: NodeFacts
   readonly #outcomes: (Outcome | Waiting)[] = []
   /** Holds back the log lines of all but the first invocation. */
-  readonly #held: HeldLog | undefined
+  readonly #heldLog: HeldLog | undefined
   readonly #laterFacts: OutcomeFacts
   /** The changes of rows, by the index of the invocation. */
   #transactions: RowTransaction[] | undefined
@@ -157,9 +157,9 @@ class Evaluation {
     this.#invocations = invocations
     this.#first = invocations[0] as Invocation
     this.#node = node
-    this.#held =
+    this.#heldLog =
       invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
-    this.#laterFacts = this.#held === undefined ? node : { ...node, logs: this.#held }
+    this.#laterFacts = this.#heldLog === undefined ? node : { ...node, logs: this.#heldLog }
     this.#state = this.#first.state
     this.#local = this.#first.local
   }
@@ -169,7 +169,7 @@ class Evaluation {
     const events: Batch['events'][number][] = []
     let batch: Batch | undefined
     try {
-      batch = batchFor(first, this.#node, events, (found, index) => this.#take(found, index))
+      batch = batchFor(first, this.#node, events, (stored, index) => this.#onOutcome(stored, index))
       for (const [index, invocation] of this.#invocations.entries()) {
         const rows = first.attachments && (() => this.#openRows(index))
         events.push({ event: eventOf(invocation, this.#node), rows })
@@ -199,7 +199,7 @@ class Evaluation {
    * Translates the outcome of one event, and carries its changes over to the next. Returns whether
    * the event has finished successfully.
    */
-  #take(found: StoredOutcome, index: number): boolean {
+  #onOutcome(stored: StoredOutcome, index: number): boolean {
     const { attachments } = this.#first
     const invocation = index === 0 ? this.#first : this.#laterInvocation(index)
     const facts = index === 0 ? this.#node : this.#laterFacts
@@ -207,12 +207,12 @@ class Evaluation {
       this.#sandbox,
       invocation,
       facts,
-      found,
+      stored,
       this.#transactions?.[index]
     )
     if ('chain' in outcome && attachments)
-      this.#outcomes.push({ ...outcome, begun: this.#begun(invocation, index) })
-    else this.#outcomes.push(this.#held?.attachTo(outcome) ?? outcome)
+      this.#outcomes.push({ ...outcome, begun: this.#suspendedRun(invocation, index) })
+    else this.#outcomes.push(this.#heldLog?.attachTo(outcome) ?? outcome)
     if (!outcome.ok || 'chain' in outcome) return false
 
     this.#state = outcome.state
@@ -233,7 +233,7 @@ class Evaluation {
   }
 
   /** A worker may repeat a suspended handler from its start, which opens its rows again. */
-  #begun(invocation: Invocation, index: number): Begun {
+  #suspendedRun(invocation: Invocation, index: number): SuspendedRun {
     return { invocation, rows: () => this.#transactions?.[index] }
   }
 }
@@ -271,12 +271,12 @@ async function resume(
   { chain, results, begun: kept, invocation: given }: Resumption,
   node: NodeFacts
 ): Promise<Outcome | Waiting> {
-  const begun = kept as Begun | undefined
+  const begun = kept as SuspendedRun | undefined
   const invocation = begun?.invocation ?? given
   const translated = (outcome: SandboxOutcome) =>
     translateOutcome(sandbox, invocation, node, outcome, begun?.rows())
   const callResults = (): readonly CallResult[] =>
-    results.map((result) => resultOf(result, node.whereabouts))
+    results.map((result) => resultOf(result, node.nodeAddresses))
   try {
     return translated(await sandbox.resume(chain, callResults()))
   } catch (error) {

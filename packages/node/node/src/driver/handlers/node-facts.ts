@@ -14,11 +14,11 @@ export interface NodeFacts {
   /** The operators whose signed code may address other keys. Default: none. */
   readonly operators?: Operators | undefined
   /** Returns the IP addresses of other nodes. Absent if they are unknown. */
-  readonly whereabouts?: (() => NodeAddresses) | undefined
+  readonly nodeAddresses?: (() => NodeAddresses) | undefined
   /** Stores what handlers log. If absent, nothing is stored. */
   readonly logs?: Logs | undefined
   /** The cache of gets. If absent, every handler runs. */
-  readonly recollections?: GetCache | undefined
+  readonly getCache?: GetCache | undefined
   /** Says whether to drop a cache of `comet.cached` now. Default: never. */
   readonly dropsCache?: (() => boolean) | undefined
   /**

@@ -21,7 +21,7 @@ import type { NodeFacts } from './node-facts.ts'
 
 export function eventOf(
   { event, source, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
-  { whereabouts }: NodeFacts
+  { nodeAddresses }: NodeFacts
 ): SandboxEvent {
   const { login } = caller
   const shown = shownOf(caller)
@@ -30,7 +30,7 @@ export function eventOf(
   const translated: Mutable<SandboxEvent> = { type: event, caller: shown, time, seed: seed() }
   if (incoming !== undefined) translated.incoming = incomingOf(incoming, event, source)
   if (siblings !== undefined) translated.siblings = siblings.map(siblingOf)
-  if (neighbors !== undefined) translated.neighbors = describeNodes(neighbors, whereabouts)
+  if (neighbors !== undefined) translated.neighbors = describeNodes(neighbors, nodeAddresses)
   if (timer !== undefined) translated.timer = { ...timer }
   return translated
 }

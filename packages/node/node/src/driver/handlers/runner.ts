@@ -1,8 +1,12 @@
-// Executes the effects with which the node's state machines (the cores) ask for handlers. It runs
-// each through evaluate.ts, records the metrics, and returns the outcome as an input for the cores.
+// Runs the handlers that the node's state machines (the cores) ask for, and records their metrics.
+// evaluate.ts does the running.
 //
-// Invariant: a later handler of a batch is logged and counted only when the cores accept its
-// outcome, because they may discard it.
+//   cores ── sandbox.invoke, sandbox.resume ──► HandlerRunner.run ── sandbox.finished ──► cores
+//   cores ── sandbox.accepted ────────────────► recordAccepted
+//
+// An invocation may bring along later ones, which are queued for the same object. Such a batch runs
+// speculatively: the cores may still discard the later outcomes (dht/objects/src/batch.ts). So only
+// the first run is logged and counted at once, and each later one when the cores accept it.
 import { countRunEvent } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import { type Counters, countInvocation, type Logs, type Operators } from '@halley/local-client'
@@ -10,7 +14,7 @@ import { hasRunHandlers } from '@halley/model'
 import type { Network } from '@halley/network'
 import {
   type Invocation,
-  type LaterOutcome,
+  type LaterInvocation,
   type Outcome,
   type Resumption,
   willBeRerun
@@ -41,10 +45,10 @@ export interface HandlerParts {
 export type RunEffect = Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>
 
 /**
- * The handlers that are due together, of any objects. They run back to back, and what they know of
- * the node is found once.
+ * Runs handlers that are due at the same time, of any objects. It takes one snapshot of what they
+ * may know about the node, so the driver creates a new runner each time.
  */
-export class Job {
+export class HandlerRunner {
   readonly #parts: HandlerParts
   readonly #facts: NodeFacts
 
@@ -58,8 +62,8 @@ export class Job {
       coordinates: node.peers.coordinates.own,
       operators,
       logs,
-      whereabouts: () => nodeAddressesOf(network.peers(), { id, address }),
-      recollections: getCache,
+      nodeAddresses: () => nodeAddressesOf(network.peers(), { id, address }),
+      getCache,
       dropsCache
     }
   }
@@ -70,58 +74,65 @@ export class Job {
    *   has already replaced the stub
    */
   run(effect: RunEffect, asked: Invocation | Resumption): FinishedInput | Promise<FinishedInput> {
-    const since = steadyMs()
+    const startMs = steadyMs()
     const invocation = 'chain' in asked ? asked.invocation : asked
-    const later = effect.type === 'sandbox.invoke' ? effect.behind : undefined
-    const found = evaluateJob(this.#parts.sandbox, asked, later, this.#facts)
-    return found instanceof Promise
-      ? found.then((outcomes) => this.#finished(effect, invocation, since, outcomes))
-      : this.#finished(effect, invocation, since, found)
+    const outcomes = evaluateJob(this.#parts.sandbox, asked, laterOf(effect), this.#facts)
+    return outcomes instanceof Promise
+      ? outcomes.then((settled) => this.#finish(effect, invocation, startMs, settled))
+      : this.#finish(effect, invocation, startMs, outcomes)
   }
 
-  #finished(
+  #finish(
     effect: RunEffect,
     invocation: Invocation,
-    since: number,
+    startMs: number,
     outcomes: JobOutcomes
   ): FinishedInput {
-    const outcome = outcomes[0]
     const event = invocation.isCall ? 'call' : invocation.event
-    const msEach = (steadyMs() - since) / outcomes.length
+    const msEach = (steadyMs() - startMs) / outcomes.length
     this.#parts.counters.timings.add('handler', event, msEach, outcomes.length)
-    if (!('chain' in outcome) && !invocation.isTrial)
-      count(this.#parts, this.#facts.id, invocation, outcome)
-    const finished = { type: 'sandbox.finished', turn: effect.turn, outcome } as const
-    return 'behind' in effect && effect.behind
-      ? { ...finished, behind: outcomes.slice(1) as LaterOutcome[] }
-      : finished
+
+    // A suspended handler is counted when it ends, and a trial run never.
+    const outcome = outcomes[0]
+    const isSuspended = 'chain' in outcome
+    if (!isSuspended && !invocation.isTrial)
+      countRun(this.#parts, this.#facts.id, invocation, outcome)
+
+    const { turn } = effect
+    if (laterOf(effect) === undefined) return { type: 'sandbox.finished', turn, outcome }
+    const [, ...laterOutcomes] = outcomes
+    return { type: 'sandbox.finished', turn, outcome, laterOutcomes }
   }
 }
 
-/**
- * Executes the effect `sandbox.taken`: the cores have accepted the outcome of a later call in a
- * batch. Only now is that run logged and counted.
- */
-export function taken(
+/** The later invocations of a batch. Undefined for a single handler. */
+function laterOf(effect: RunEffect): readonly LaterInvocation[] | undefined {
+  return effect.type === 'sandbox.invoke' ? effect.laterInvocations : undefined
+}
+
+/** Logs and counts a later run of a batch, whose outcome the cores have accepted. */
+export function recordAccepted(
   parts: HandlerParts,
-  { invocation, outcome }: Effect & { type: 'sandbox.taken' },
+  { invocation, outcome }: Effect & { type: 'sandbox.accepted' },
   self: string
 ): void {
   outcome.writeLog?.()
-  count(parts, self, invocation, outcome)
+  countRun(parts, self, invocation, outcome)
 }
 
-function count(
+function countRun(
   { counters, onRun }: HandlerParts,
   self: string,
   invocation: Invocation,
   outcome: Outcome
 ): void {
+  // A failure after which the handler runs again is not counted as one.
   const code = outcome.ok || willBeRerun(invocation, outcome) ? undefined : outcome.failure.code
   countInvocation(counters, invocation.event, code)
   counters.add('instructions', outcome.usage.instructions)
-  const isRunEvent = outcome.ok && outcome.stateChanged && hasRunHandlers(outcome.handlers)
-  if (isRunEvent && invocation.event !== 'upgrade')
+  // The counters of workflows follow from the states of their runs.
+  const isOfWorkflow = outcome.ok && outcome.stateChanged && hasRunHandlers(outcome.handlers)
+  if (isOfWorkflow && invocation.event !== 'upgrade')
     countRunEvent(counters, invocation.state, outcome.state)
   onRun?.(self, invocation, outcome)
 }
