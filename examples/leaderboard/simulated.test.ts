@@ -1,4 +1,5 @@
-// The leaderboard in a simulated network. test/manual/pages/hostile.test.ts sends it malformed requests.
+// The leaderboard in a simulated network. test/manual/pages/hostile.test.ts sends it malformed
+// requests.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'

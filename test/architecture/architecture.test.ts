@@ -22,6 +22,7 @@ import {
   writtenFiles
 } from './repository.ts'
 import { checkUnusedExports } from './unused-exports.ts'
+import { checkWidth } from './width.ts'
 
 describe('the architecture', () => {
   const sources = readAllSources()
@@ -80,6 +81,10 @@ describe('the architecture', () => {
   it('names only existing files in its comments', () => {
     const files = namedFiles()
     assertNone(sources.flatMap(({ path }) => checkComments(path, read(path), files)))
+  })
+  it("has no comment beyond the formatter's width", () => {
+    const code = writtenFiles().filter((path) => !path.endsWith('.md'))
+    assertNone(code.flatMap((path) => checkWidth(path, read(path))))
   })
   it('has no broken links in its documents', () => {
     const found = (path: string) =>

@@ -12,6 +12,7 @@ import { type Complaint, format, PACKAGES, readSources, type Source } from './pa
 import { checkClocks, checkPurity } from './purity.ts'
 import { tokenize } from './tokens.ts'
 import { checkUnusedExports } from './unused-exports.ts'
+import { checkWidth } from './width.ts'
 
 /** Runs a rule, and returns `path:line found` for each complaint. */
 function complaints(
@@ -349,6 +350,20 @@ describe('packages and complaints', () => {
       format(complaint!),
       "packages/dht/model/src/a.ts:2 [purity] 'Date' in a pure package. Instead: take the time as an argument, `now` of the input."
     )
+  })
+})
+
+describe('the width', () => {
+  const words = 'word '.repeat(20).trim()
+  const lines = (text: string, path = 'a.ts') => checkWidth(path, text).map(({ line }) => line)
+
+  it('refuses a long comment of any kind', () => {
+    assert.deepEqual(lines(`// ${words}\na() // ${words}\n/**\n * ${words}\n */`), [1, 2, 4])
+  })
+  it('allows 100 characters, a long literal, and a stored object', () => {
+    assert.deepEqual(lines(`// ${'𝑥'.repeat(97)}`), [])
+    assert.deepEqual(lines(`// short\na(' // ${words}', \`\n// ${words}\`)`), [])
+    assert.deepEqual(lines(`// ${words}`, 'src/bucket.aso.js'), [])
   })
 })
 

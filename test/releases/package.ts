@@ -209,8 +209,8 @@ function checkLintThread(home: string): void {
 }
 
 /**
- * The package's chunks keep apart what the sources do (test/networks/libp2p/light-start.test.ts). The import
- * loads no other package, because the compile cache is not enabled yet.
+ * The package's chunks keep apart what the sources do (test/networks/libp2p/light-start.test.ts).
+ * The import loads no other package, because the compile cache is not enabled yet.
  */
 function checkStart(home: string): void {
   const program = `process.getBuiltinModule('node:module').registerHooks({

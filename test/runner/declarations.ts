@@ -56,7 +56,8 @@ function current(): Recording | undefined {
 }
 
 /**
- * A file may load other files (test/features/open-network/features.test.ts). Their declarations then join its own.
+ * A file may load other files (test/features/open-network/features.test.ts). Their declarations
+ * then join its own.
  */
 function replay({ declarations }: Recording): void {
   const parent = current()

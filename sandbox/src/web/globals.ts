@@ -23,7 +23,8 @@ const GROUPS = [
 
 /**
  * These groups would change what stored code means, so a bundle asks for them by name, in a comment
- * that the bundler writes (packages/dht/model/src/record/bundle.ts). Later ones may use earlier ones.
+ * that the bundler writes (packages/dht/model/src/record/bundle.ts). Later ones may use earlier
+ * ones.
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url', 'uint8array'],

@@ -1,5 +1,5 @@
-// What a node reports while disks hang or a sandbox does not answer. test/faults/force/stalls.test.ts has
-// a real disk that hangs.
+// What a node reports while disks hang or a sandbox does not answer.
+// test/faults/force/stalls.test.ts has a real disk that hangs.
 import assert from 'node:assert/strict'
 import { syncBuiltinESMExports } from 'node:module'
 import { test } from 'node:test'

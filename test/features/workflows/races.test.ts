@@ -1,4 +1,5 @@
-// Waits that lose a race, and steps that nothing awaits. test/generated/differential draws many more races.
+// Waits that lose a race, and steps that nothing awaits. test/generated/differential draws many
+// more races.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startFlow } from './network.ts'

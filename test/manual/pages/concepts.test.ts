@@ -1,5 +1,6 @@
-// Checks the table "Where to store what" in docs/start/concepts.md. Each way of storing is tried at a
-// real gateway with every token that a web page may have, and the outcome must match the last column.
+// Checks the table "Where to store what" in docs/start/concepts.md. Each way of storing is tried at
+// a real gateway with every token that a web page may have, and the outcome must match the last
+// column.
 import '../../support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

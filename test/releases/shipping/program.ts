@@ -1,5 +1,5 @@
-// A program that test/releases/package.ts bundles. It uses each part of a node that has a file, a thread or
-// a library of its own, and prints what it sees.
+// A program that test/releases/package.ts bundles. It uses each part of a node that has a file, a
+// thread or a library of its own, and prints what it sees.
 //
 //   program FOLDER     FOLDER has seats.ts, a class, and seats.js, the same class as `readObject`
 //                      has compiled it

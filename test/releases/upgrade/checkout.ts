@@ -1,8 +1,7 @@
 // Makes a checkout of a release from the git history, with the dependencies that its lock file
-// names.
+// names. The commands that record what a release does need one:
 //
-//   node test/releases/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release
-//                                                    does
+//   node test/releases/upgrade/checkout.ts COMMIT FOLDER
 import { execFile, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'

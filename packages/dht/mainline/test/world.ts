@@ -1,5 +1,5 @@
-// A Mainline in memory and in virtual time, with peers behind NATs. test/networks/nat/mainline.ts has
-// libtorrent.
+// A Mainline in memory and in virtual time, with peers behind NATs. test/networks/nat/mainline.ts
+// has libtorrent.
 import { createHash } from 'node:crypto'
 import { setImmediate as settled } from 'node:timers/promises'
 import { createPrng, TokenBucket } from '@halley/basics'

@@ -1,7 +1,7 @@
 // Decides which changes to an ordered object's attachments an event commits, and which broadcasts
-// it sends. Attachments are the records beside the state, such as rows (model/src/record/attachments.ts).
-// A handler's changes to them are kept or dropped together with its changes to `this`. Each handler
-// of an event sees the changes of the earlier handlers.
+// it sends. Attachments are the records beside the state, such as rows
+// (model/src/record/attachments.ts). A handler's changes to them are kept or dropped together with
+// its changes to `this`. Each handler of an event sees the changes of the earlier handlers.
 import {
   type AttachmentChange,
   type Attachments,

@@ -55,7 +55,8 @@ export interface Invocation {
   /** The `get` runs a method for a call. */
   readonly isCall?: true
   /**
-   * The client has a page's token. Only a workflow can rely on this (dht/model/src/record/instance.ts).
+   * The client has a page's token. Only a workflow can rely on this
+   * (dht/model/src/record/instance.ts).
    */
   readonly isVisitor?: true
   readonly caller: Caller

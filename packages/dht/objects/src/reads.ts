@@ -1,8 +1,8 @@
-// Suspends methods that await reads of other instances (dht/objects/src/read-requests.ts). The reading method
-// keeps its place in its instance's mailbox, so its call stays a transaction. While it waits, it
-// releases the instance's lock (the gate, mailbox.ts) to reads by other instances, which see the
-// state before its call. A method that is being read cannot read further, so no cycle of waiting
-// instances can form.
+// Suspends methods that await reads of other instances (dht/objects/src/read-requests.ts). The
+// reading method keeps its place in its instance's mailbox, so its call stays a transaction. While
+// it waits, it releases the instance's lock (the gate, mailbox.ts) to reads by other instances,
+// which see the state before its call. A method that is being read cannot read further, so no cycle
+// of waiting instances can form.
 //
 //   deciding  ──wait───────────────────────────────────► calling
 //   calling   ──every read is answered, or one is not──► returning

@@ -1,5 +1,5 @@
-// Users without Web Crypto, as on a page on plain HTTP. test/manual/pages/react.test.ts has such a page in
-// a browser.
+// Users without Web Crypto, as on a page on plain HTTP. test/manual/pages/react.test.ts has such a
+// page in a browser.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createSecret, createUser } from '../src/index.ts'

@@ -1,5 +1,5 @@
-// Real nodes that are short of CPU. interfaces/gateway/test/request-queue.test.ts has the rules of the
-// queue.
+// Real nodes that are short of CPU. interfaces/gateway/test/request-queue.test.ts has the rules of
+// the queue.
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
 import { after, before, type TestContext, test } from 'node:test'

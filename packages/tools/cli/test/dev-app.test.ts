@@ -1,4 +1,5 @@
-// `halley dev` for an application, without a browser. test/manual/pages/guide.test.ts opens its page.
+// `halley dev` for an application, without a browser. test/manual/pages/guide.test.ts opens its
+// page.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'

@@ -34,8 +34,8 @@ interface Explanation {
   /** The node handles this error itself, so no user has to look it up. */
   readonly isInternal?: true
   /**
-   * The same step may succeed later. For the codes of requests, packages/dht/model/src/requests/retries.ts
-   * says that.
+   * The same step may succeed later. For the codes of requests,
+   * packages/dht/model/src/requests/retries.ts says that.
    */
   readonly retry?: true
 }

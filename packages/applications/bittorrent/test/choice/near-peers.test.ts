@@ -1,5 +1,5 @@
-// Which peers the trackers offer with proximity. test/networks/proximity measures the result with real
-// clients.
+// Which peers the trackers offer with proximity. test/networks/proximity measures the result with
+// real clients.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NEAR_PEERS, nearPeers } from '../../src/choice/near-peers.ts'

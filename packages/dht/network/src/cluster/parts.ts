@@ -20,8 +20,8 @@ export interface AccessParts {
   /** Whether this node is a home or a visiting node. */
   readonly role: OwnRole
   /**
-   * The peers' vote on N, R and W (dht/membership/src/peers/quorum-vote.ts). Undefined if the node has no
-   * quorum settings.
+   * The peers' vote on N, R and W (dht/membership/src/peers/quorum-vote.ts). Undefined if the node
+   * has no quorum settings.
    */
   readonly vote: QuorumVote | undefined
   /** The keys of the cluster's secrets (secret.ts). */

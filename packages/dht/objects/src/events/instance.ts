@@ -1,5 +1,5 @@
-// Decides the events of an instance of a class (dht/model/src/record/instance.ts). A call runs a method,
-// with up to two stages before it:
+// Decides the events of an instance of a class (dht/model/src/record/instance.ts). A call runs a
+// method, with up to two stages before it:
 //
 //   no instance      ──[put]──────┐
 //   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it

@@ -1,6 +1,6 @@
-// The part of messages and webhooks (dht/model/src/requests/mail.ts) that concerns an event: what a handler
-// may send, and the events that run onMessage and onAnswer. These events are gets with the field
-// `mail`, so a message creates or upgrades an instance as a call does.
+// The part of messages and webhooks (dht/model/src/requests/mail.ts) that concerns an event: what a
+// handler may send, and the events that run onMessage and onAnswer. These events are gets with the
+// field `mail`, so a message creates or upgrades an instance as a call does.
 import {
   bareKey,
   checkAnswer,

@@ -1,5 +1,5 @@
-// Notices the objects that are stuck (model/src/requests/stuck.ts), for their logs, for inspections and for
-// the node's health. Each replica (home) judges its own copy:
+// Notices the objects that are stuck (model/src/requests/stuck.ts), for their logs, for inspections
+// and for the node's health. Each replica (home) judges its own copy:
 //
 //   suspected   a copy has siblings that nothing merges, or a merge or a tick has failed
 //   reported    a minute later, that is still so

@@ -1,6 +1,7 @@
-// Passes the requests for objects through the node's queue (interfaces/gateway/src/access/request-queue.ts), which
-// holds them back or refuses them while the node is short of CPU. Health checks, metrics and
-// operators' requests bypass it, and so do watches and joins of rooms.
+// Passes the requests for objects through the node's queue
+// (interfaces/gateway/src/access/request-queue.ts), which holds them back or refuses them while the
+// node is short of CPU. Health checks, metrics and operators' requests bypass it, and so do watches
+// and joins of rooms.
 //
 // The queue can judge only the requests that it sees. So while connections have long waited to be
 // accepted, accepting them takes precedence over starting requests. A health check on a new

@@ -158,7 +158,9 @@ export function runRights(call: Call, method: string): { readonly authorizeRun?:
     : { authorizeRun: () => call.requireRight(method === 'status' ? 'read' : 'write') }
 }
 
-/** Tells the client that it may number its calls of this class (dht/model/src/requests/sessions.ts). */
+/**
+ * Tells the client that it may number its calls of this class (dht/model/src/requests/sessions.ts).
+ */
 const SESSIONS = { 'halley-sessions': '1' }
 
 async function callMethod(classes: Classes, call: Call): Promise<Answer> {

@@ -1,5 +1,5 @@
-// Starts a node (`@halley/node`), and adds the parts of the public API: clients, classes and topics.
-// Stopping the node closes everything in reverse order.
+// Starts a node (`@halley/node`), and adds the parts of the public API: clients, classes and
+// topics. Stopping the node closes everything in reverse order.
 
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'

@@ -1,5 +1,5 @@
-// @halley/node/cores: connects the cores into one node. It also exports what a driver needs from each
-//   core. Start reading at node.ts.
+// @halley/node/cores: connects the cores into one node. It also exports what a driver needs from
+//   each core. Start reading at node.ts.
 export {
   isGossip,
   type PeerVersions,

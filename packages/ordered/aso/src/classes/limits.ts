@@ -1,5 +1,6 @@
 // Reads `static limits = limits({ … })`, by which a class lowers its limits. They go into the
-// bundle's header (dht/model/src/record/bundle.ts), so that a node knows them before it runs any code.
+// bundle's header (dht/model/src/record/bundle.ts), so that a node knows them before it runs any
+// code.
 //
 // Only the `limits` of 'halley-dht/object' has this meaning. Any other `static limits` is an
 // ordinary field.

@@ -1,6 +1,7 @@
-// A session is one sender's series of numbered requests (dht/model/src/requests/sessions.ts). This file
-// keeps their responses until the sender has them, which receipts.ts uses in place of one receipt
-// for each request. Each request carries a mark: the sender needs no response below that number.
+// A session is one sender's series of numbered requests (dht/model/src/requests/sessions.ts). This
+// file keeps their responses until the sender has them, which receipts.ts uses in place of one
+// receipt for each request. Each request carries a mark: the sender needs no response below that
+// number.
 //
 // The responses that one entry gives to a session form a page, which also has the session's mark. A
 // page is stored in a numbered slot, and the next page replaces one whose responses are all below
