@@ -84,8 +84,8 @@ const BATCHES: readonly Mutation[] = [
     caughtBy: 3,
     family: 'o',
     file: 'dht/objects/src/batch.ts',
-    find: 'return hasWritten || !(',
-    replace: 'return true || !('
+    find: 'hasWritten || !(',
+    replace: 'true || !('
   },
   {
     what: 'answers the calls of a batch before their entry is committed',
@@ -378,9 +378,8 @@ const REPLICATION: readonly Mutation[] = [
     what: 'never renews a preference list',
     caughtBy: 1,
     file: 'dht/replication/src/preference-lists.ts',
-    find: 'const { waiting, changes, arrivals } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }',
-    replace:
-      'const { waiting, changes, arrivals } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }; if (this.#cache.get(key) !== undefined) return'
+    find: '      waiting: []\n    }',
+    replace: '      waiting: []\n    }; if (this.#cache.get(key) !== undefined) return'
   },
   {
     what: 'reads no other copy although the node that handed a get over knows more',
@@ -964,7 +963,7 @@ const BUDGETS: readonly Mutation[] = [
     what: 'forgets overdrafts when it restarts',
     caughtBy: 'restarted-with-an-overdraft.txt',
     file: 'dht/objects/src/budgets/debts.ts',
-    find: 'if (state !== undefined) this.#ledgers',
+    find: 'if (state !== undefined)\n        this.#ledgers',
     replace: 'if (state === undefined) this.#ledgers'
   },
   {
@@ -1027,7 +1026,7 @@ const LEASES: readonly Mutation[] = [
     what: 'never lets a lease end',
     caughtBy: 'chosen-on-a-broken-disk.txt',
     file: 'dht/replication/src/leases/leases.ts',
-    find: '!lease.isDead && lease.until > this.#init.now()',
+    find: '!lease.isDead &&\n      lease.until > this.#init.now()',
     replace: '!lease.isDead'
   },
   {
@@ -1118,7 +1117,7 @@ const ORDERED: readonly Mutation[] = [
     what: 'trusts its own log just after a start',
     caughtBy: 67,
     file: 'ordered/order/src/groups/group.ts',
-    find: 'if (others.length > 0) this.#probation',
+    find: 'if (others.length > 0)\n      this.#probation',
     replace: 'if (others.length < 0) this.#probation'
   },
   {
