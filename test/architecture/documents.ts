@@ -33,8 +33,9 @@ const FILE =
   /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
 
 /**
- * Comments abbreviate paths: `objects/chains.ts` stands for packages/dht/objects/src/chains.ts. So
- * a name counts as existing if some file has that name, and has the named folders in its path.
+ * Comments abbreviate paths: `objects/chains.ts` stands for
+ * packages/dht/objects/src/handlers/chains.ts. So a name counts as existing if some file has that
+ * name, and has the named folders in its path.
  *
  * @param files all paths from the root of the repository
  */

@@ -273,7 +273,7 @@ describe('documents and dependencies', () => {
       ' * (node/chains.ts, docs/gone.md)'
     ].join('\n')
     assert.deepEqual(
-      checkComments('a.ts', text, ['packages/dht/objects/src/chains.ts']).map(
+      checkComments('a.ts', text, ['packages/dht/objects/src/handlers/chains.ts']).map(
         ({ line, found }) => `${line} ${found}`
       ),
       [

@@ -164,8 +164,8 @@ type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
 /**
  * The reads of instances that the node makes on behalf of other code
- * (dht/objects/src/read-requests.ts). They are not methods of `Client`, because that class is
- * exported to programs.
+ * (dht/objects/src/ordered/read-requests.ts). They are not methods of `Client`, because that class
+ * is exported to programs.
  */
 interface InstanceReads {
   read(request: GetRequest, object: string): Promise<ClientResponse>

@@ -3,8 +3,8 @@
 // `turn` is the id of the event's execution (turn.ts), which the answer repeats. "Answered by"
 // names the method of `Objects` that takes the answer.
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
-import type { Call, ReadCall, Resumption } from './calls.ts'
-import type { Invocation, LateReply, LaterInvocation, LaterOutcome } from './invocation.ts'
+import type { Call, ReadCall, Resumption } from './handlers/calls.ts'
+import type { Invocation, LateReply, LaterInvocation, LaterOutcome } from './handlers/invocation.ts'
 
 /** A network operation that a handler requests. Answered by `called`. */
 export interface CallEffect {

@@ -43,13 +43,10 @@ import {
   OUT_OF_TURN,
   type ReadObject
 } from '@halley/model'
+import { type IsSigned, Owners } from './access/owners.ts'
 import type { Debt } from './budgets/debts.ts'
 import { writes } from './budgets/senders.ts'
 import { Spending } from './budgets/spending.ts'
-import { CacheStamps } from './cache-stamps.ts'
-import type { CallResult, Waiting } from './calls.ts'
-import { Chains } from './chains.ts'
-import { CLOCK_UNCHECKED, clockFailure, clockOff, mayUseClock } from './clock-off.ts'
 import { OBJECTS_COUNTS } from './counts.ts'
 import type { ObjectsEffect } from './effects.ts'
 import { awaitingUpgrade } from './events/catch-up.ts'
@@ -57,14 +54,24 @@ import { namesUnknownVersions } from './events/conditions.ts'
 import { DECLINED, needsNoHandler, plainReply } from './events/get.ts'
 import { isStranger } from './events/restore.ts'
 import { shouldDecline } from './events/restricted.ts'
-import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './invocation.ts'
-import { Mailboxes } from './mailbox.ts'
-import { CONTEXT_AHEAD, isAhead, nextStep } from './next-step.ts'
+import type { CallResult, Waiting } from './handlers/calls.ts'
+import { Chains } from './handlers/chains.ts'
+import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './handlers/invocation.ts'
+import { Seeds } from './handlers/seeds.ts'
 import type { ObjectsOptions } from './options.ts'
-import { type IsSigned, Owners } from './owners.ts'
-import { isRead } from './read-requests.ts'
-import { Seeds } from './seeds.ts'
-import type { ClassGuard, EventFacts } from './step.ts'
+import { CacheStamps } from './ordered/cache-stamps.ts'
+import { isRead } from './ordered/read-requests.ts'
+import { CONTEXT_AHEAD, isAhead, nextStep } from './steps/next-step.ts'
+import type { ClassGuard, EventFacts } from './steps/step.ts'
+import { Accounting } from './turns/accounting.ts'
+import { Arrivals } from './turns/arrivals.ts'
+import { CLOCK_UNCHECKED, clockFailure, clockOff, mayUseClock } from './turns/clock-off.ts'
+import { Commits } from './turns/commits.ts'
+import { HandlerRuns, type HasSuccessor } from './turns/handler-runs.ts'
+import { Mailboxes } from './turns/mailbox.ts'
+import type { TurnParts } from './turns/parts.ts'
+import { type InspectionSources, Results, violationEffect } from './turns/results.ts'
+import { SharedCommits } from './turns/shared-commits.ts'
 import {
   factsOf,
   isSingleReplica,
@@ -74,15 +81,8 @@ import {
   scopeOf,
   type Turn,
   triggerOf
-} from './turn.ts'
-import { isBackground, isForWatcher, type TurnRequest } from './turn-request.ts'
-import { Accounting } from './turns/accounting.ts'
-import { Arrivals } from './turns/arrivals.ts'
-import { Commits } from './turns/commits.ts'
-import { HandlerRuns, type HasSuccessor } from './turns/handler-runs.ts'
-import type { TurnParts } from './turns/parts.ts'
-import { type InspectionSources, Results, violationEffect } from './turns/results.ts'
-import { SharedCommits } from './turns/shared-commits.ts'
+} from './turns/turn.ts'
+import { isBackground, isForWatcher, type TurnRequest } from './turns/turn-request.ts'
 
 interface ObjectsInit extends InspectionSources {
   readonly self: NodeId

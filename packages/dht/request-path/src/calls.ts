@@ -7,8 +7,8 @@
 //   another object          a request through its coordinator, as a client of this node would send
 //                           it
 //
-// dht/objects/src/calls.ts has already decided that the handler may make the call. The objects core
-// ignores an answer that arrives after the call has timed out.
+// dht/objects/src/handlers/calls.ts has already decided that the handler may make the call. The
+// objects core ignores an answer that arrives after the call has timed out.
 
 import { defined, type Millis } from '@halley/basics'
 import {

@@ -177,7 +177,7 @@ function checkForm(
 }
 
 /**
- * Refuses what the leader would refuse (dht/objects/src/events/ordered.ts), and what would damage
+ * Refuses what the leader would refuse (dht/objects/src/ordered/rules.ts), and what would damage
  * Halley's own objects.
  */
 function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {

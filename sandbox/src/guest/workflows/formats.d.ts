@@ -15,7 +15,7 @@ export interface Run {
    * Absent under revision 1.
    */
   callerRound?: number
-  /** The version of the code. The node writes it (packages/dht/objects/src/events/runs.ts). */
+  /** The version of the code. The node writes it (packages/dht/objects/src/classes/runs.ts). */
   version?: number
   /**
    * The revision of the rules that the journal follows (sandbox/src/rules.ts).

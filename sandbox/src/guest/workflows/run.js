@@ -145,7 +145,7 @@ const restart = (run, args) => {
   }
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
-  // The next event gives the run the latest code (packages/dht/objects/src/events/runs.ts), and a
+  // The next event gives the run the latest code (packages/dht/objects/src/classes/runs.ts), and a
   // fresh heap.
   Object.assign(run, {
     state: 'running',

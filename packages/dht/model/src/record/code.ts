@@ -31,7 +31,7 @@ export interface Code extends Extensible {
   readonly isDeployed?: true
   /**
    * For the code of a class: the fields that only the object's earlier code had
-   * (dht/objects/src/events/upgrade-plan.ts).
+   * (dht/objects/src/classes/upgrade-plan.ts).
    */
   readonly removed?: RemovedFields
   /**

@@ -116,7 +116,7 @@ export interface Content extends Extensible {
   readonly lineage?: Lineage
   /**
    * The key that the code belongs to. It counts only once it has been verified
-   * (packages/dht/objects/src/owners.ts).
+   * (packages/dht/objects/src/access/owners.ts).
    */
   readonly ownership?: Ownership
   /**

@@ -10,8 +10,8 @@
 // is charged about twice its real cost, and backtracking three times. Splitting a text until the
 // memory is full is charged two thirds.
 import { type EncodedValue, NO_USAGE, type RowUsage } from '@halley/model'
-import type { Call } from '../calls.ts'
-import type { Invocation, Outcome } from '../invocation.ts'
+import type { Call } from '../handlers/calls.ts'
+import type { Invocation, Outcome } from '../handlers/invocation.ts'
 
 export interface Price {
   /** Microseconds of CPU. */

@@ -15,8 +15,8 @@ import {
   type Key,
   type NodeId
 } from '@halley/model'
-import type { EventFacts } from '../step.ts'
-import { actsAsOwner } from '../turn-request.ts'
+import type { EventFacts } from '../steps/step.ts'
+import { actsAsOwner } from '../turns/turn-request.ts'
 
 type Event = Pick<EventFacts, 'request' | 'caller' | 'options' | 'isWritingCall'>
 

@@ -6,7 +6,7 @@
 // client and key, and one for all its node's requests. They are apart from those of the sender's
 // own objects, which a costly refusal must not stop.
 import { sha256, sourceOf } from '@halley/model'
-import type { EventFacts, Step } from '../step.ts'
+import type { EventFacts, Step } from '../steps/step.ts'
 import type { Price } from './price.ts'
 import type { Spender, Trigger } from './spending.ts'
 

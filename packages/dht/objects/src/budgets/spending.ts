@@ -253,7 +253,7 @@ export class Spending {
       return { spent: roundedUp, allowed: Math.round(allowed), penalty, waitMs }
     }
     // CPU is rounded up to whole milliseconds, as exact numbers would be a side channel (see
-    // `reportedUsage` in ../turn.ts).
+    // `reportedUsage` in ../turns/turn.ts).
     return {
       cpuMicros: tighter(this.#cpu, key, MICROS_PER_MS),
       bytes: tighter(this.#bytes, key, 1),

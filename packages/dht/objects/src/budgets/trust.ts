@@ -2,9 +2,9 @@
 // and no budgets. In a private cluster, every class and every deployed object is trusted, because
 // deploying needs the scope `operate`. Code that came with a put is never trusted.
 import { type Code, HANDLERS, parseStub, type Replaced, type Sibling } from '@halley/model'
-import { deploys, type TurnRequest } from '../turn-request.ts'
+import { deploys, type TurnRequest } from '../turns/turn-request.ts'
 
-/** The facts of an event (../step.ts) that say whose code it runs. */
+/** The facts of an event (../steps/step.ts) that say whose code it runs. */
 interface Origin {
   readonly request: TurnRequest
   readonly live: readonly Sibling[]

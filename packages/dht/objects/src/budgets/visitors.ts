@@ -7,7 +7,7 @@
 
 import { LruMap } from '@halley/basics'
 import { type Caller, sourceOf, type Visitor } from '@halley/model'
-import type { TurnRequest } from '../turn-request.ts'
+import type { TurnRequest } from '../turns/turn-request.ts'
 
 /** How many visitors are remembered. Only the time between those two calls has to be covered. */
 const REMEMBERED = 4_096

@@ -4,7 +4,7 @@
 
 import { LruMap } from '@halley/basics'
 import { decodeBoxed, PAYLOAD_BYTES, unlessInvalid } from '@halley/model'
-import type { TurnRequest } from '../turn-request.ts'
+import type { TurnRequest } from '../turns/turn-request.ts'
 
 const METHODS = 10_000
 

@@ -5,12 +5,12 @@
 //     its value to onUpdate.
 //   - The last writer is the owning node, so a node that has used up its storage keeps only itself
 //     out.
-//   - Each caller has budgets of its own (`spenderOf` in ../turn.ts).
+//   - Each caller has budgets of its own (`spenderOf` in ../turns/turn.ts).
 //   - A write needs no permission, because entries are idempotent and carry their order
-//     (../next-step.ts).
-//   - No request waits for homes that are down (`scopeOf` in ../turn.ts).
+//     (../steps/next-step.ts).
+//   - No request waits for homes that are down (`scopeOf` in ../turns/turn.ts).
 import type { Code, Content, Edit, PutRequest } from '@halley/model'
-import { type EventFacts, invoke, refused, type Step } from '../step.ts'
+import { type EventFacts, invoke, refused, type Step } from '../steps/step.ts'
 import { putStep } from './put.ts'
 import { commitPut } from './put-commit.ts'
 

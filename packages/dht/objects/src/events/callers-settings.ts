@@ -9,7 +9,7 @@ import {
   PLAIN_VALUE_BYTES,
   parseStub
 } from '@halley/model'
-import { type CommitStep, type EventFacts, propertiesOf, type Step } from '../step.ts'
+import { type CommitStep, type EventFacts, propertiesOf, type Step } from '../steps/step.ts'
 import { areEqual } from './replication-choice.ts'
 
 const SETTINGS = ['replication', 'source'].map((name) => ({

@@ -6,7 +6,7 @@
 //   counts as absent. An owner's put implies `noneMatch: '*'`, unless it repeats the put that has
 //   created the object. Fails with PRECONDITION_FAILED.
 // - `pin`: the hash of the code that the object must have. Among rivals it has selected the object
-//   already (../rivals.ts). Fails with PIN_MISMATCH.
+//   already (../versions/rivals.ts). Fails with PIN_MISMATCH.
 // - The key of a topic's bucket names its code, and takes no other. Fails with REFUSED.
 
 import {
@@ -28,9 +28,9 @@ import {
   TOPIC_PREFIX,
   type VersionVector
 } from '@halley/model'
-import { isPassedOver } from '../rivals.ts'
-import type { EventFacts } from '../step.ts'
-import { pinOf, type TurnRequest } from '../turn-request.ts'
+import type { EventFacts } from '../steps/step.ts'
+import { pinOf, type TurnRequest } from '../turns/turn-request.ts'
+import { isPassedOver } from '../versions/rivals.ts'
 import { repetitionRefusal } from './repeated-put.ts'
 
 /** The failure if `match` or `noneMatch` does not hold. It says what was found. */

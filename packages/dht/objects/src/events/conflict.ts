@@ -13,14 +13,14 @@ import {
   type RecordDeclaration,
   type Sibling
 } from '@halley/model'
-import { isCreator } from '../creator.ts'
-import { dotsOf, storedAs } from '../edits.ts'
-import type { Outcome } from '../invocation.ts'
-import { hasOwner, needsAdoption } from '../owners.ts'
-import { decidingVersions } from '../rivals.ts'
-import { type EventFacts, propertiesOf } from '../step.ts'
-import { deploys } from '../turn-request.ts'
-import { isTransient } from './class-upgrade.ts'
+import { isCreator } from '../access/creator.ts'
+import { hasOwner, needsAdoption } from '../access/owners.ts'
+import { isTransient } from '../classes/class-upgrade.ts'
+import type { Outcome } from '../handlers/invocation.ts'
+import { dotsOf, storedAs } from '../steps/edits.ts'
+import { type EventFacts, propertiesOf } from '../steps/step.ts'
+import { deploys } from '../turns/turn-request.ts'
+import { decidingVersions } from '../versions/rivals.ts'
 import { mergedStateParts } from './crdt.ts'
 import { withLongestLifetime } from './lifetime-of-merge.ts'
 

@@ -32,7 +32,7 @@ import {
   upgradedState,
   writtenState
 } from '@halley/model'
-import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import type { Invocation, Outcome, Succeeded } from '../handlers/invocation.ts'
 
 /** A state may take this many times its limit together with its bookkeeping. */
 const WITH_BOOKKEEPING = 4

@@ -1,14 +1,14 @@
 // Decides a delete. Each live version that the client has seen, according to its context, may
 // refuse in its onDelete; without a context, each live version may. Code without an onDelete
-// refuses everybody but its creator (../creator.ts). A tombstone then supersedes the versions, and
-// is kept until every replica has it. Equal versions, which two coordinators may write for one put,
-// are deleted together.
+// refuses everybody but its creator (../access/creator.ts). A tombstone then supersedes the
+// versions, and is kept until every replica has it. Equal versions, which two coordinators may
+// write for one put, are deleted together.
 //
 // An operator's delete (`force`) asks nobody. It needs the same standing as an import (restore.ts),
 // which could replace the object anyway.
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next
-// step (../step.ts).
+// step (../steps/step.ts).
 import {
   type DeleteRequest,
   type Edit,
@@ -19,9 +19,15 @@ import {
   knowsWritesOf,
   type Sibling
 } from '@halley/model'
-import { isCreator, notCreator } from '../creator.ts'
-import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
-import { hasSay, ignoredRefusers } from '../rivals.ts'
+import { isCreator, notCreator } from '../access/creator.ts'
+import {
+  contextAfter,
+  deletion,
+  dotsOf,
+  newIncarnation,
+  storedAs,
+  tombstone
+} from '../steps/edits.ts'
 import {
   type Answer,
   type EventFacts,
@@ -30,7 +36,8 @@ import {
   localChange,
   refused,
   type Step
-} from '../step.ts'
+} from '../steps/step.ts'
+import { hasSay, ignoredRefusers } from '../versions/rivals.ts'
 import { stateParts } from './crdt.ts'
 import { answerOf } from './put-commit.ts'
 
@@ -67,8 +74,8 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   )
     return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
   const deciders = asked.filter((sibling) => handles(sibling, 'onDelete'))
-  // A rival is an independently created object under the same key (../rivals.ts). If one of equal
-  // rank refuses or fails, it stays, and the others are deleted.
+  // A rival is an independently created object under the same key (../versions/rivals.ts). If one
+  // of equal rank refuses or fails, it stays, and the others are deleted.
   const staying = ignoredRefusers(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling) && !barred.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {

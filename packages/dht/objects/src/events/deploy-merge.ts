@@ -2,11 +2,11 @@
 // them gets the new code, so a deploy would otherwise enlarge the very record that it is to shrink.
 // With room, the merge is left to the next event.
 import { type Dot, type Edit, includesDot, type PutRequest, type Sibling } from '@halley/model'
-import { afterUpgrades } from '../distinct-versions.ts'
-import { dotsOf } from '../edits.ts'
-import type { Failed } from '../invocation.ts'
-import { exceedsRecord, siblingsFull } from '../size-limits.ts'
-import { type EventFacts, failDeploy, type Step } from '../step.ts'
+import type { Failed } from '../handlers/invocation.ts'
+import { dotsOf } from '../steps/edits.ts'
+import { exceedsRecord, siblingsFull } from '../steps/size-limits.ts'
+import { type EventFacts, failDeploy, type Step } from '../steps/step.ts'
+import { afterUpgrades } from '../versions/distinct-versions.ts'
 import { afterMerge } from './merge.ts'
 
 /**

@@ -7,10 +7,10 @@
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler
 // of that name.
 //
-// - Only the object's creator may deploy (../creator.ts), because the new code sees the whole
-//   state. The old code is not asked, so a deploy can repair any handler.
-// - On an open network, a stranger's object under the same key (a rival, ../rivals.ts) stays as it
-//   is. A plain value may be a stranger's too, so it cannot be deployed to.
+// - Only the object's creator may deploy (../access/creator.ts), because the new code sees the
+//   whole state. The old code is not asked, so a deploy can repair any handler.
+// - On an open network, a stranger's object under the same key (a rival, ../versions/rivals.ts)
+//   stays as it is. A plain value may be a stranger's too, so it cannot be deployed to.
 // - The old state overrides the new code's initial data. The new code's onUpgrade, if it has one,
 //   continues from there.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
@@ -31,11 +31,12 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
+import { isCreator, notCreator } from '../access/creator.ts'
+import { asClaimed, changesHands, deployRefusal, needsAdoption } from '../access/owners.ts'
 import { trustOf } from '../budgets/trust.ts'
-import { isCreator, notCreator } from '../creator.ts'
-import { dotsOf } from '../edits.ts'
-import type { Succeeded } from '../invocation.ts'
-import { asClaimed, changesHands, deployRefusal, needsAdoption } from '../owners.ts'
+import { isClass } from '../classes/class-upgrade.ts'
+import type { Succeeded } from '../handlers/invocation.ts'
+import { dotsOf } from '../steps/edits.ts'
 import {
   type EventFacts,
   failDeploy,
@@ -44,8 +45,7 @@ import {
   localChange,
   propertiesOf,
   type Step
-} from '../step.ts'
-import { isClass } from './class-upgrade.ts'
+} from '../steps/step.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
 import { unlessReverting } from './leftovers.ts'

@@ -5,8 +5,8 @@
 //   a version's onGet has yet to run ──► invoke it
 //   all have run ──────────────────────► commit their changes, if any, and reply
 //
-// Rarely, a key has "rivals": objects that were created independently of each other (../rivals.ts).
-// One that is outranked has no say.
+// Rarely, a key has "rivals": objects that were created independently of each other
+// (../versions/rivals.ts). One that is outranked has no say.
 //
 // Invariants:
 // 1. What onGet or onMerge has changed is durable at a write quorum before the reply is sent.
@@ -34,9 +34,9 @@ import {
   type Sibling,
   VALUE_BYTES
 } from '@halley/model'
-import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
-import { hasSideEffects, type Outcome, type Succeeded } from '../invocation.ts'
-import { decidingVersions, hasSay, ignoredRefusers, isKin, objectIdOf } from '../rivals.ts'
+import { hasSideEffects, type Outcome, type Succeeded } from '../handlers/invocation.ts'
+import { mailStep } from '../ordered/mail.ts'
+import { contextAfter, mergeEdit, ownEdit } from '../steps/edits.ts'
 import {
   type Answer,
   type EventFacts,
@@ -46,12 +46,12 @@ import {
   propertiesOf,
   type Step,
   unlessSiblingsFull
-} from '../step.ts'
-import { isForWatcher } from '../turn-request.ts'
+} from '../steps/step.ts'
+import { isForWatcher } from '../turns/turn-request.ts'
+import { decidingVersions, hasSay, ignoredRefusers, isKin, objectIdOf } from '../versions/rivals.ts'
 import { lacksWrite } from './conflict.ts'
 import { stateParts } from './crdt.ts'
 import { wouldMerge } from './merge.ts'
-import { mailStep } from './outbox.ts'
 import { timersFull } from './timers.ts'
 
 export function getStep(facts: EventFacts<GetOrCall>): Step {

@@ -2,8 +2,8 @@
 // longer declares stays in the state. So `this.title = previous.name` would bring back the old name
 // at the next deploy, over whatever was written since.
 import { type Content, encodeValue } from '@halley/model'
-import type { Outcome } from '../invocation.ts'
-import { propertiesOf } from '../step.ts'
+import type { Outcome } from '../handlers/invocation.ts'
+import { propertiesOf } from '../steps/step.ts'
 
 /**
  * The outcome of an upgrade from code that had an onUpgrade too, or a failure if it has overwritten

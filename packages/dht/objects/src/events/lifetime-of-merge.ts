@@ -19,9 +19,9 @@ import {
   type Value,
   withLifetimeOfMerge
 } from '@halley/model'
-import { dotsOf } from '../edits.ts'
-import type { Invocation, Outcome } from '../invocation.ts'
-import { type EventFacts, propertiesOf } from '../step.ts'
+import type { Invocation, Outcome } from '../handlers/invocation.ts'
+import { dotsOf } from '../steps/edits.ts'
+import { type EventFacts, propertiesOf } from '../steps/step.ts'
 import { areEqual, choiceOf, durationBetween, endOf, isAbsolute } from './replication-choice.ts'
 
 /** The plain state that onMerge begins with, or an update that resolves a conflict. */

@@ -7,8 +7,8 @@
 // without it. An onMerge has to expect any part of the versions anyway, because they reach a
 // replica one by one.
 import { type Failure, isRemnant, type Sibling } from '@halley/model'
-import { hasSay } from '../rivals.ts'
-import type { EventFacts, Step } from '../step.ts'
+import type { EventFacts, Step } from '../steps/step.ts'
+import { hasSay } from '../versions/rivals.ts'
 
 /**
  * What has become of a group of versions. With neither `merged` nor `failure`, they have too many

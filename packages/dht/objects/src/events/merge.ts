@@ -17,9 +17,9 @@
 // - If replication finds concurrent versions without any request, the merge is an event of its own
 //   (storeMergedStep).
 //
-// The next step is computed again after each run of a handler, from `facts` (../step.ts): `live`
-// has the versions, `outcomes` the runs so far, and `made` the versions that this event has made
-// but not stored, each with the dots that it replaces.
+// The next step is computed again after each run of a handler, from `facts` (../steps/step.ts):
+// `live` has the versions, `outcomes` the runs so far, and `made` the versions that this event has
+// made but not stored, each with the dots that it replaces.
 import {
   type Code,
   clientTimeOf,
@@ -32,9 +32,8 @@ import {
   type Timer,
   withTimersOfMerge
 } from '@halley/model'
-import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
-import type { MergedVersion, Outcome, Succeeded } from '../invocation.ts'
-import { decidingVersions, hasRivals, hasSay, partOf, withInheritedIdentity } from '../rivals.ts'
+import type { MergedVersion, Outcome, Succeeded } from '../handlers/invocation.ts'
+import { dotsOf, isUnstored, storingEdit } from '../steps/edits.ts'
 import {
   contextOnly,
   type EventFacts,
@@ -42,8 +41,15 @@ import {
   invoke,
   type Step,
   unlessSiblingsFull
-} from '../step.ts'
-import { deploys } from '../turn-request.ts'
+} from '../steps/step.ts'
+import { deploys } from '../turns/turn-request.ts'
+import {
+  decidingVersions,
+  hasRivals,
+  hasSay,
+  partOf,
+  withInheritedIdentity
+} from '../versions/rivals.ts'
 import { IN_CONFLICT } from './conflict.ts'
 import { mergedStateParts } from './crdt.ts'
 import { withChosenLifetime, withLongestLifetime } from './lifetime-of-merge.ts'
@@ -109,8 +115,8 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
       return version === group.at(-1) ? merged : []
     })
   }
-  // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge
-  // has joined the last rivals, only its heir's part stays.
+  // While a key has rivals, `local` is a table with a part for each (../versions/rivals.ts). If the
+  // merge has joined the last rivals, only its heir's part stays.
   const isJoined = hasRivals(facts) && !hasRivals({ ...facts, live })
   const local = isJoined
     ? partOf(facts.local, (live.findLast(({ code }) => code) as Sibling).born)

@@ -4,10 +4,10 @@
 // its gets or deletes itself when read. So the get fails unless an ordinary get of this copy would
 // have changed nothing. One copy cannot prove that there is no object either.
 import type { GetRequest } from '@halley/model'
-import { hasSideEffects } from '../invocation.ts'
-import type { EventFacts, Step } from '../step.ts'
+import { isBehind } from '../classes/instance.ts'
+import { hasSideEffects } from '../handlers/invocation.ts'
+import type { EventFacts, Step } from '../steps/step.ts'
 import { getStep } from './get.ts'
-import { isBehind } from './instance.ts'
 import { wouldMerge } from './merge.ts'
 
 export function ownCopyStep(facts: EventFacts<GetRequest>): Step {

@@ -27,11 +27,11 @@ import {
   type Sibling,
   type Value
 } from '@halley/model'
-import { REPLICATION_OPTIONS } from '../misspelt-code.ts'
+import { isClass } from '../classes/class-upgrade.ts'
+import { REPLICATION_OPTIONS } from '../handlers/misspelt-code.ts'
 import type { ObjectsOptions } from '../options.ts'
-import { hasRivals, hasSay } from '../rivals.ts'
-import type { CommitStep, EventFacts, Step } from '../step.ts'
-import { isClass } from './class-upgrade.ts'
+import type { CommitStep, EventFacts, Step } from '../steps/step.ts'
+import { hasRivals, hasSay } from '../versions/rivals.ts'
 import { mergedBy } from './merge.ts'
 import {
   areEqual,

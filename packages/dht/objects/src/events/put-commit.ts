@@ -14,9 +14,8 @@ import {
   withoutOutranked
 } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
-import { contextAfter, newIncarnation } from '../edits.ts'
-import type { Outcome, Succeeded } from '../invocation.ts'
-import { decidingVersions } from '../rivals.ts'
+import type { Outcome, Succeeded } from '../handlers/invocation.ts'
+import { contextAfter, newIncarnation } from '../steps/edits.ts'
 import {
   type Answer,
   type CommitStep,
@@ -24,7 +23,8 @@ import {
   localChange,
   type Step,
   unlessSiblingsFull
-} from '../step.ts'
+} from '../steps/step.ts'
+import { decidingVersions } from '../versions/rivals.ts'
 import { firstTimers, SELECT_HANDLER } from './timers.ts'
 
 /**

@@ -17,10 +17,10 @@ import {
   replacesUnseen,
   type Sibling
 } from '@halley/model'
-import { basisOf, dotsOf, ownEdit } from '../edits.ts'
-import type { Succeeded } from '../invocation.ts'
-import { isPassedOver, objectIdOf } from '../rivals.ts'
-import type { EventFacts } from '../step.ts'
+import type { Succeeded } from '../handlers/invocation.ts'
+import { basisOf, dotsOf, ownEdit } from '../steps/edits.ts'
+import type { EventFacts } from '../steps/step.ts'
+import { isPassedOver, objectIdOf } from '../versions/rivals.ts'
 
 /** A stored version, and the outcome of its onUpdate. */
 export interface UpdateRun {

@@ -23,11 +23,11 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
-import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { misspeltCode } from '../misspelt-code.ts'
-import { asCreated, creationRefusal } from '../owners.ts'
-import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
-import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../step.ts'
+import { asCreated, creationRefusal } from '../access/owners.ts'
+import type { Invocation, Outcome, Succeeded } from '../handlers/invocation.ts'
+import { misspeltCode } from '../handlers/misspelt-code.ts'
+import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../steps/step.ts'
+import { decidingVersions, hasRivals, ignoredRefusers } from '../versions/rivals.ts'
 import { IN_CONFLICT, isAnswer, isInConflict, withResolution } from './conflict.ts'
 import { stateParts } from './crdt.ts'
 import { codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
@@ -101,9 +101,9 @@ function updateStep(given: EventFacts<PutRequest>): Step {
 }
 
 /**
- * Rarely, a key has rivals: objects that were created independently of each other (../rivals.ts).
- * One of them cannot fail the put for all. So its refusal or error is replaced with the outcome of
- * an onUpdate that leaves its version unchanged.
+ * Rarely, a key has rivals: objects that were created independently of each other
+ * (../versions/rivals.ts). One of them cannot fail the put for all. So its refusal or error is
+ * replaced with the outcome of an onUpdate that leaves its version unchanged.
  */
 function ignoringRefusalsOfRivals(
   facts: EventFacts<PutRequest>,

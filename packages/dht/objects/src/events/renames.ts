@@ -12,7 +12,7 @@ import {
   renamesBetween,
   type Sibling
 } from '@halley/model'
-import type { ClassFields } from './upgrade-plan.ts'
+import type { ClassFields } from '../classes/upgrade-plan.ts'
 
 /** What the trial of a class's constructor has shown. */
 interface Declared {

@@ -7,10 +7,10 @@
 // take a stranger's object for the one that she has described. Only the creator may bring a value,
 // which may be a guess at a secret.
 import { type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
-import { isCreator } from '../creator.ts'
-import { notOwner } from '../owners.ts'
-import { decidingVersions } from '../rivals.ts'
-import { contextOnly, type EventFacts, type Step } from '../step.ts'
+import { isCreator } from '../access/creator.ts'
+import { notOwner } from '../access/owners.ts'
+import { contextOnly, type EventFacts, type Step } from '../steps/step.ts'
+import { decidingVersions } from '../versions/rivals.ts'
 
 /** What a new object keeps of the value and the user that it is put with. */
 export function initialOf({

@@ -31,12 +31,12 @@ import {
   restoredState,
   type Sibling
 } from '@halley/model'
-import { isCreator } from '../creator.ts'
-import { contextAfter, newIncarnation } from '../edits.ts'
-import { hasOwner } from '../owners.ts'
-import { present } from '../rivals.ts'
-import type { EventFacts, Step } from '../step.ts'
-import { isInstance } from './instance.ts'
+import { isCreator } from '../access/creator.ts'
+import { hasOwner } from '../access/owners.ts'
+import { isInstance } from '../classes/instance.ts'
+import { contextAfter, newIncarnation } from '../steps/edits.ts'
+import type { EventFacts, Step } from '../steps/step.ts'
+import { present } from '../versions/rivals.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 const GUARDED: Failure = {

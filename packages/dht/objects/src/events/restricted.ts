@@ -20,11 +20,11 @@ import {
   type ReadObject,
   type Sibling
 } from '@halley/model'
-import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
-import type { EventFacts } from '../step.ts'
-import { isForWatcher, type TurnRequest } from '../turn-request.ts'
+import { isBehind } from '../classes/instance.ts'
+import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../handlers/invocation.ts'
+import type { EventFacts } from '../steps/step.ts'
+import { isForWatcher, type TurnRequest } from '../turns/turn-request.ts'
 import { DECLINED, needsNoHandler } from './get.ts'
-import { isBehind } from './instance.ts'
 import { wouldMerge } from './merge.ts'
 
 /** Whether this node declines the request, so that the coordinator serves it. */

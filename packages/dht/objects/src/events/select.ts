@@ -8,9 +8,16 @@
 // The handler sees this node's own copy. It must not change the object, because a choice makes no
 // version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
-import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { contextOnly, type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
-import type { SelectRequest } from '../turn-request.ts'
+import type { Invocation, Outcome, Succeeded } from '../handlers/invocation.ts'
+import {
+  contextOnly,
+  type EventFacts,
+  handles,
+  invoke,
+  localChange,
+  type Step
+} from '../steps/step.ts'
+import type { SelectRequest } from '../turns/turn-request.ts'
 import { stateParts } from './crdt.ts'
 import { changedBy } from './tick.ts'
 import { SELECT_HANDLER } from './timers.ts'

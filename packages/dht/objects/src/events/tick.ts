@@ -13,7 +13,7 @@
 // 1. A tick whose onTimer fails changes no state. Its timer is postponed, so that it holds up none
 //    of the object's other timers.
 // 2. A failed tick is retried until it succeeds. A single object also keeps the reason, for its
-//    author. If the tick ran at a replica, that node keeps it (../replica-failures.ts).
+//    author. If the tick ran at a replica, that node keeps it (../inspection/replica-failures.ts).
 // 3. A tick that fails through no fault of its handler commits nothing, so its timer stays due.
 import {
   areSameBytes,
@@ -36,10 +36,12 @@ import {
   type Timer,
   type TimerFailure
 } from '@halley/model'
+import { isInstance } from '../classes/instance.ts'
+import { MIGRATION_TIMER } from '../classes/migration-progress.ts'
 import type { ObjectsCounts } from '../counts.ts'
-import { deletion, dotsOf } from '../edits.ts'
-import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { withFailure } from '../replica-failures.ts'
+import type { Invocation, Outcome, Succeeded } from '../handlers/invocation.ts'
+import { withFailure } from '../inspection/replica-failures.ts'
+import { deletion, dotsOf } from '../steps/edits.ts'
 import {
   type CommitStep,
   contextOnly,
@@ -48,11 +50,9 @@ import {
   localChange,
   type Step,
   unlessSiblingsFull
-} from '../step.ts'
-import type { TickRequest } from '../turn-request.ts'
-import { isInstance } from './instance.ts'
+} from '../steps/step.ts'
+import type { TickRequest } from '../turns/turn-request.ts'
 import { storeMergedStep } from './merge.ts'
-import { MIGRATION_TIMER } from './migration-progress.ts'
 import {
   advance,
   afterFailure,
@@ -67,7 +67,9 @@ import {
   timersFull
 } from './timers.ts'
 
-/** Is called before onTimer runs, with no `outcomes`, and again with its outcome (../step.ts). */
+/**
+ * Is called before onTimer runs, with no `outcomes`, and again with its outcome (../steps/step.ts).
+ */
 export function tickStep(facts: EventFacts<TickRequest>): Step {
   // Invariant 3.
   for (const outcome of facts.outcomes)

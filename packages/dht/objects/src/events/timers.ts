@@ -20,10 +20,10 @@ import {
   type Timer
 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
-import type { Failed, Invocation, Outcome, Succeeded, TimerAction } from '../invocation.ts'
+import { hasOwner } from '../access/owners.ts'
+import type { Failed, Invocation, Outcome, Succeeded, TimerAction } from '../handlers/invocation.ts'
 import type { ObjectsOptions } from '../options.ts'
-import { hasOwner } from '../owners.ts'
-import { type EventFacts, handles, invoke, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, type Step } from '../steps/step.ts'
 import { stateParts } from './crdt.ts'
 
 /** What the due time of a new timer depends on. */

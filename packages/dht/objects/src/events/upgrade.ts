@@ -11,10 +11,10 @@ import {
   type Sibling
 } from '@halley/model'
 import { hasDeployedLimits } from '../budgets/trust.ts'
-import type { Outcome } from '../invocation.ts'
-import { tooLargeForHandlers } from '../size-limits.ts'
-import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
-import { classUpgrade, isClass, type Upgraded } from './class-upgrade.ts'
+import { classUpgrade, isClass, type Upgraded } from '../classes/class-upgrade.ts'
+import type { Outcome } from '../handlers/invocation.ts'
+import { tooLargeForHandlers } from '../steps/size-limits.ts'
+import { type EventFacts, invoke, propertiesOf, type Step } from '../steps/step.ts'
 import { declarationOfVersion, orFailure } from './renames.ts'
 
 /**

@@ -1,8 +1,8 @@
 // Code of release 0.3.0 dropped the progress of an instance's migrations at a rollback.
 import type { EncodedValue, Sibling } from '@halley/model'
-import { migrationProgressOf, migrationTimerOf } from '../events/migration-progress.ts'
-import { stateWithProgress } from '../events/migrations.ts'
-import type { Outcome } from '../invocation.ts'
+import { migrationProgressOf, migrationTimerOf } from '../classes/migration-progress.ts'
+import { stateWithProgress } from '../classes/migrations.ts'
+import type { Outcome } from '../handlers/invocation.ts'
 
 /**
  * The state to upgrade, with its progress restored if it was lost. An instance without the

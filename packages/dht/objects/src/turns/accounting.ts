@@ -10,16 +10,16 @@
 
 import type { Millis } from '@halley/basics'
 import { type Failure, sentBytes } from '@halley/model'
-import { attachedBy } from '../attached.ts'
 import { bytesOf, priceOf } from '../budgets/price.ts'
 import { Refusals } from '../budgets/refusals.ts'
 import { mayChargeSender, senderOf } from '../budgets/senders.ts'
 import { BUDGET_EXCEEDED, type Spending, type Trigger } from '../budgets/spending.ts'
 import { WritingMethods } from '../budgets/writing-methods.ts'
-import type { Waiting } from '../calls.ts'
-import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
-import type { CommitStep, EventFacts } from '../step.ts'
-import { spenderOf, type Turn, triggerOf } from '../turn.ts'
+import type { Waiting } from '../handlers/calls.ts'
+import { hasSideEffects, type Invocation, type Outcome } from '../handlers/invocation.ts'
+import { attachedBy } from '../ordered/attached.ts'
+import type { CommitStep, EventFacts } from '../steps/step.ts'
+import { spenderOf, type Turn, triggerOf } from './turn.ts'
 
 export class Accounting {
   readonly spending: Spending

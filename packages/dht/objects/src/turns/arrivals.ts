@@ -1,4 +1,4 @@
-// Accepts or refuses an event that arrives at its coordinator, and creates its turn (../turn.ts).
+// Accepts or refuses an event that arrives at its coordinator, and creates its turn (turn.ts).
 // These checks come before the object is read, so a refusal costs the other nodes nothing.
 //
 // Invariant: an accepted event is both in `turns` and counted in its object's mailbox. A refused
@@ -15,10 +15,10 @@ import {
   type PutRequest
 } from '@halley/model'
 import { Visitors } from '../budgets/visitors.ts'
-import { isRead } from '../read-requests.ts'
-import type { Turn } from '../turn.ts'
-import { isBackground, type TurnRequest } from '../turn-request.ts'
+import { isRead } from '../ordered/read-requests.ts'
 import type { TurnParts } from './parts.ts'
+import type { Turn } from './turn.ts'
+import { isBackground, type TurnRequest } from './turn-request.ts'
 
 type ClassOf = (key: Key) => ClassVersion | undefined
 

@@ -21,19 +21,19 @@ import {
   type ObjectRecord,
   withUnknownOutcome
 } from '@halley/model'
-import { attachedBy, broadcastsBy } from '../attached.ts'
-import { clockFailure, lifetimeFailure } from '../clock-off.ts'
-import { packedLocal } from '../edits.ts'
-import { sendingOf } from '../events/outbox.ts'
-import { SHARED } from '../mailbox.ts'
-import { needsPermission, needsPermissionAnyway } from '../next-step.ts'
-import { REFUSED_UNSTORED } from '../shared-commit.ts'
-import type { Answer, CommitStep, EventFacts } from '../step.ts'
-import { responseOf, type Turn } from '../turn.ts'
-import { isBackground } from '../turn-request.ts'
+import { attachedBy, broadcastsBy } from '../ordered/attached.ts'
+import { sendingOf } from '../ordered/mail.ts'
+import { packedLocal } from '../steps/edits.ts'
+import { needsPermission, needsPermissionAnyway } from '../steps/next-step.ts'
+import type { Answer, CommitStep, EventFacts } from '../steps/step.ts'
+import { clockFailure, lifetimeFailure } from './clock-off.ts'
+import { SHARED } from './mailbox.ts'
 import type { TurnParts } from './parts.ts'
 import { violationEffect } from './results.ts'
+import { REFUSED_UNSTORED } from './shared-commit.ts'
 import type { SharedCommits } from './shared-commits.ts'
+import { responseOf, type Turn } from './turn.ts'
+import { isBackground } from './turn-request.ts'
 
 const REFUSED_BY_INDEX: ReadonlySet<string> = new Set(['INDEX_KEY_INVALID', 'UNIQUE_TAKEN'])
 

@@ -1,14 +1,14 @@
 // Takes one handler from its invocation to a checked outcome. The diagram shows the phases of its
-// turn, the execution of the event (../turn.ts):
+// turn, the execution of the event (turn.ts):
 //
 //   invoke ──► deciding ──the handler ends──► the outcome is charged and checked,
 //                │                            and the turn takes its next step
-//                ├──it calls the network────► calling ──► deciding                  (../chains.ts)
-//                └──it reads an instance────► calling ──► returning ──► deciding    (../reads.ts)
+//                ├──it calls the network────► calling ──► deciding                  (chains.ts)
+//                └──it reads an instance────► calling ──► returning ──► deciding    (reads.ts)
 //
 // A turn keeps its object's lock, the gate, during a network call. It gives the gate up while it
 // reads other instances, and is `returning` until it has the gate again. The handler may also have
-// run already, in one job of the sandbox with an earlier turn's (../batch.ts).
+// run already, in one job of the sandbox with an earlier turn's (batch.ts).
 //
 // Invariants:
 // 1. Every outcome in `turn.outcomes` has been checked against what its kind of event allows.
@@ -18,30 +18,30 @@
 
 import type { Mutable } from '@halley/basics'
 import { type Failure, isOrdered, type NodeId } from '@halley/model'
-import { attachmentsAfter, withoutDroppedAttachments } from '../attached.ts'
-import { Batch } from '../batch.ts'
 import type { Trigger } from '../budgets/spending.ts'
-import type { Waiting } from '../calls.ts'
-import { withoutVoidEffects } from '../events/class-upgrade.ts'
+import { withoutVoidEffects } from '../classes/class-upgrade.ts'
+import { withProgressKept } from '../classes/migrations.ts'
 import { withRecordedChanges } from '../events/crdt.ts'
 import { checkMergedLifetime } from '../events/lifetime-of-merge.ts'
-import { withProgressKept } from '../events/migrations.ts'
-import { withoutLocal } from '../events/ordered.ts'
-import { checkSends } from '../events/outbox.ts'
 import { checkCreation } from '../events/put.ts'
 import { enforceRestriction, mayCall } from '../events/restricted.ts'
 import { checkSelection } from '../events/select.ts'
 import { checkTick } from '../events/tick.ts'
 import { checkTimers } from '../events/timers.ts'
-import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from '../invocation.ts'
-import { settingInTheWay } from '../own-settings.ts'
-import { Reads } from '../reads.ts'
-import { withTable } from '../rivals.ts'
-import { type EventFacts, localAfter } from '../step.ts'
-import type { Turn } from '../turn.ts'
+import type { Waiting } from '../handlers/calls.ts'
+import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from '../handlers/invocation.ts'
+import { settingInTheWay } from '../handlers/own-settings.ts'
+import { attachmentsAfter, withoutDroppedAttachments } from '../ordered/attached.ts'
+import { checkSends } from '../ordered/mail.ts'
+import { Reads } from '../ordered/reads.ts'
+import { withoutLocal } from '../ordered/rules.ts'
+import { type EventFacts, localAfter } from '../steps/step.ts'
+import { withTable } from '../versions/rivals.ts'
+import { Batch } from './batch.ts'
 import type { TurnParts } from './parts.ts'
 import { violationEffect } from './results.ts'
 import type { SharedCommits } from './shared-commits.ts'
+import type { Turn } from './turn.ts'
 
 /**
  * Whether one of the `n` homes of this list comes after this node, is up, and would get to run the
@@ -157,7 +157,7 @@ export class HandlerRuns {
 
     let kept = withoutDroppedAttachments(checked)
     // One of several objects under a key has seen only its own part of `local`, which goes back
-    // into the table of all parts (../rivals.ts).
+    // into the table of all parts (../versions/rivals.ts).
     if (invocation.rival !== undefined)
       kept = withTable(kept, localAfter(turn.facts as EventFacts), invocation.rival)
     // `turn.facts` holds the same array, so the next step sees the outcome.
@@ -167,7 +167,8 @@ export class HandlerRuns {
 
   /**
    * A failure if a setting of this node has hindered the handler, and the next home can take the
-   * event (../own-settings.ts). The leader of an ordered object hands over its group instead.
+   * event (../handlers/own-settings.ts). The leader of an ordered object hands over its group
+   * instead.
    */
   #reasonToDecline(
     turn: Turn,

@@ -4,16 +4,16 @@
 
 import type { Millis, TransitMap } from '@halley/basics'
 import type { ClientResponse, Failure, Key, NodeId } from '@halley/model'
-import type { CacheStamps } from '../cache-stamps.ts'
-import type { Chains } from '../chains.ts'
+import type { Owners } from '../access/owners.ts'
 import type { ObjectsCounts } from '../counts.ts'
 import type { ObjectsEffect } from '../effects.ts'
-import type { Mailboxes } from '../mailbox.ts'
+import type { Chains } from '../handlers/chains.ts'
+import type { Seeds } from '../handlers/seeds.ts'
 import type { ObjectsOptions } from '../options.ts'
-import type { Owners } from '../owners.ts'
-import type { Seeds } from '../seeds.ts'
-import type { Turn } from '../turn.ts'
+import type { CacheStamps } from '../ordered/cache-stamps.ts'
 import type { Accounting } from './accounting.ts'
+import type { Mailboxes } from './mailbox.ts'
+import type { Turn } from './turn.ts'
 
 /**
  * The pauses of this node's process. During a pause, clients may give up on their requests and

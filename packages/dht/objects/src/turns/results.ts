@@ -20,6 +20,7 @@ import {
 import type { ObjectsEffect } from '../effects.ts'
 import { IN_CONFLICT } from '../events/conflict.ts'
 import { countTick } from '../events/tick.ts'
+import { allOf, type Invocation } from '../handlers/invocation.ts'
 import {
   budgetUsageOf,
   inspection,
@@ -27,13 +28,12 @@ import {
   type OwnerStorage,
   summaries,
   visibleStuck
-} from '../inspect.ts'
-import { allOf, type Invocation } from '../invocation.ts'
-import { withReads } from '../reads.ts'
-import { ReplicaFailures } from '../replica-failures.ts'
-import type { Turn } from '../turn.ts'
-import { isBackground, isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
+} from '../inspection/inspect.ts'
+import { ReplicaFailures } from '../inspection/replica-failures.ts'
+import { withReads } from '../ordered/reads.ts'
 import type { TurnParts } from './parts.ts'
+import type { Turn } from './turn.ts'
+import { isBackground, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 /** What an inspection learns from the replication core. */
 export interface InspectionSources {
@@ -131,8 +131,8 @@ export class Results {
 }
 
 /**
- * A node leaves an event to the next if it exceeds a lowered limit (../own-settings.ts). If the
- * object stays stuck, that limit is the cause.
+ * A node leaves an event to the next if it exceeds a lowered limit (../handlers/own-settings.ts).
+ * If the object stays stuck, that limit is the cause.
  */
 function causeOf(failure: Failure): Failure {
   const exceeded = failure.code === 'NO_REPLICA' ? failure.details?.exceeded : undefined

@@ -1,5 +1,5 @@
 // Decides when the turns of a busy object share one quorum write, and when that write begins. A
-// turn is one execution of an event, and the gate is its object's lock. ../shared-commit.ts
+// turn is one execution of an event, and the gate is its object's lock. shared-commit.ts
 // combines their changes. A shared commit has two states:
 //
 //   gathering   Each turn decides, joins as a member, and passes the gate on. The next turn sees
@@ -19,11 +19,11 @@
 
 import { TransitMap } from '@halley/basics'
 import type { Commit, Key, ObjectRecord } from '@halley/model'
-import { SHARED } from '../mailbox.ts'
-import { isShareable, type Member, mayShare, SharedCommit } from '../shared-commit.ts'
-import type { Answer } from '../step.ts'
-import { responseOf, type Turn } from '../turn.ts'
+import type { Answer } from '../steps/step.ts'
+import { SHARED } from './mailbox.ts'
 import type { TurnParts } from './parts.ts'
+import { isShareable, type Member, mayShare, SharedCommit } from './shared-commit.ts'
+import { responseOf, type Turn } from './turn.ts'
 
 export class SharedCommits {
   readonly #parts: TurnParts

@@ -83,7 +83,7 @@ const BATCHES: readonly Mutation[] = [
     what: 'lets the changes of a refused call leak into the next call of its batch',
     caughtBy: 3,
     family: 'o',
-    file: 'dht/objects/src/batch.ts',
+    file: 'dht/objects/src/turns/batch.ts',
     find: 'hasWritten || !(',
     replace: 'true || !('
   },
@@ -432,21 +432,21 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'needs no permission to supersede what the client has not seen',
     caughtBy: 273,
-    file: 'dht/objects/src/next-step.ts',
+    file: 'dht/objects/src/steps/next-step.ts',
     find: 'return unseen.some(',
     replace: 'return unseen.length < 0 && unseen.some('
   },
   {
     what: 'needs no permission for a put with conditions',
     caughtBy: 'a-merge-that-yields-late.txt',
-    file: 'dht/objects/src/next-step.ts',
+    file: 'dht/objects/src/steps/next-step.ts',
     find: 'return edits.length > 0',
     replace: 'return edits.length < 0'
   },
   {
     what: 'accepts a context that no replica knows',
     caughtBy: 'a-context-from-across-a-partition.txt',
-    file: 'dht/objects/src/next-step.ts',
+    file: 'dht/objects/src/steps/next-step.ts',
     find: 'return context !== undefined && !descends(record.context, context)',
     replace:
       'return context !== undefined && descends({}, context) && !descends(record.context, context)'
@@ -454,7 +454,7 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'lets a put without a context take a free key without permission',
     caughtBy: 'replaced-before-its-answer-arrived.txt',
-    file: 'dht/objects/src/next-step.ts',
+    file: 'dht/objects/src/steps/next-step.ts',
     find: "request.op === 'put' && replacesUnseen(request)",
     replace: 'false'
   },
@@ -468,7 +468,7 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'answers a context that covers what the client has not seen',
     caughtBy: 'failed-sync-and-a-refusal.txt',
-    file: 'dht/objects/src/edits.ts',
+    file: 'dht/objects/src/steps/edits.ts',
     find: 'hasUnseen ? known : context',
     replace: 'context'
   },
@@ -482,7 +482,7 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'runs two events of an object at a time',
     caughtBy: 1,
-    file: 'dht/objects/src/mailbox.ts',
+    file: 'dht/objects/src/turns/mailbox.ts',
     find: 'inside !== undefined ||',
     replace: 'inside === turn ||'
   },
@@ -792,7 +792,7 @@ const TIMERS: readonly Mutation[] = [
   {
     what: 'forgets which timer events its replica has run',
     caughtBy: 'a-timer-on-full-disks.txt',
-    file: 'dht/objects/src/edits.ts',
+    file: 'dht/objects/src/steps/edits.ts',
     find: 'packLocal(born, local, ticks)',
     replace: 'packLocal(born, local, ticks.size < 0 ? ticks : undefined)'
   },
@@ -830,7 +830,7 @@ export const BYSTANDERS: readonly Mutation[] = [
   {
     what: 'takes a stored merge for a write',
     caughtBy: 'merged-alone-and-deleted.txt',
-    file: 'dht/objects/src/edits.ts',
+    file: 'dht/objects/src/steps/edits.ts',
     find: 'if (dot === UNSTORED)',
     replace: 'if (true)'
   },
@@ -851,7 +851,7 @@ export const BYSTANDERS: readonly Mutation[] = [
   {
     what: 'stores a dry run',
     caughtBy: 'ticks-across-a-partition.txt',
-    file: 'dht/objects/src/next-step.ts',
+    file: 'dht/objects/src/steps/next-step.ts',
     find: 'isDryRun(facts.request) ?',
     replace: 'false ?'
   },
@@ -896,7 +896,7 @@ export const MERGES: readonly Mutation[] = [
   {
     what: 'lets the latest plain value win although it has a context',
     caughtBy: 'conflicts-across-a-partition.txt',
-    file: 'dht/objects/src/requests-of-state.ts',
+    file: 'dht/objects/src/steps/requests-of-state.ts',
     find: 'replacesUnseen(request) && ',
     replace: ''
   },
@@ -1000,7 +1000,7 @@ const CALLS: readonly Mutation[] = [
   {
     what: 'forgets a handler that waits',
     caughtBy: 2,
-    file: 'dht/objects/src/chains.ts',
+    file: 'dht/objects/src/handlers/chains.ts',
     find: 'this.#chains.set(turn.id, chain)',
     replace: ''
   },
@@ -1015,7 +1015,7 @@ const CALLS: readonly Mutation[] = [
   {
     what: 'runs the next event while a handler waits',
     caughtBy: 13,
-    file: 'dht/objects/src/mailbox.ts',
+    file: 'dht/objects/src/turns/mailbox.ts',
     find: 'inside !== undefined ||',
     replace: '(inside !== undefined && queue.length < 2) ||'
   }
@@ -1180,7 +1180,7 @@ const ORDERED: readonly Mutation[] = [
   {
     what: 'uses a cache although another leader has changed the object',
     caughtBy: 1,
-    file: 'dht/objects/src/cache-stamps.ts',
+    file: 'dht/objects/src/ordered/cache-stamps.ts',
     family: 'o',
     find: 'found.term === facts?.term && sameDot(found.dot, version.dot)',
     replace: 'true'

@@ -1,5 +1,5 @@
 // Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a
-// node would, with the same messages (dht/objects/src/events/ordered.ts).
+// node would, with the same messages (dht/objects/src/ordered/rules.ts).
 
 import {
   decodedRow,

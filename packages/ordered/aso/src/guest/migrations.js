@@ -1,7 +1,7 @@
 // Runs the migrations of a class (../migrations.ts), a few rows in each event. The progress is a
 // hidden field of the instance, and a timer takes the next batch. Both commit with the rows of each
 // batch, so a crash repeats nothing and skips nothing. The node guards the field against other
-// handlers (dht/objects/src/events/migrations.ts).
+// handlers (dht/objects/src/classes/migrations.ts).
 /** @import { MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD } from './host.js'
 import { defineField, hideProgress } from './state.js'

@@ -1,5 +1,5 @@
 // The onUpgrade of a compiled class. A node upgrades an instance in two kinds of runs, which have
-// different payloads (dht/objects/src/events/upgrade-plan.ts):
+// different payloads (dht/objects/src/classes/upgrade-plan.ts):
 //
 //   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial
 //                     values, and drops all effects.

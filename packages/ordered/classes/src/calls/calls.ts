@@ -1,7 +1,7 @@
 // Where a call of a method begins, at the client's node; docs/internals/architecture.md tells its
 // whole life. This file finds the class in the catalog (classes/catalog.ts), and names the version
 // that the instance should have. The object's coordinator creates or upgrades the instance if
-// needed (dht/objects/src/events/instance.ts). A watch of a method is a watch of the instance's
+// needed (dht/objects/src/classes/instance.ts). A watch of a method is a watch of the instance's
 // key, and of what the method reads (reads.ts). The mode `call` may create the instance, and
 // `call-existing` may not. `visit` is like `call`, but tells a workflow's run that the caller is a
 // visitor.

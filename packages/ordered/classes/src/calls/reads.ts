@@ -1,6 +1,6 @@
 // Follows what a watched method or query function has read of other instances
-// (dht/objects/src/read-requests.ts). The watcher's node watches each read like any method, and
-// runs the reader again when one gives another result than the reader has seen.
+// (dht/objects/src/ordered/read-requests.ts). The watcher's node watches each read like any method,
+// and runs the reader again when one gives another result than the reader has seen.
 
 import { HalleyError, type MethodChange, readsThrough } from '@halley/local-client'
 import {

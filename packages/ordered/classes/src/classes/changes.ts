@@ -2,7 +2,7 @@
 // about the step from one version to the next.
 //
 // The node compares the versions, because only it has the former code. It runs their constructors
-// as trials, whose effects are dropped (dht/objects/src/events/class-upgrade.ts). A constructor
+// as trials, whose effects are dropped (dht/objects/src/classes/class-upgrade.ts). A constructor
 // that fails there, for example without a signed-in caller, shows nothing.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import {

@@ -9,8 +9,8 @@
 //
 //   an instance   It gets only code that the catalog lists (sources.ts), and skips its onDelete
 //                 only when its class is removed. It is imported only by a node that the creator
-//                 has named in the catalog (arrivals.ts). dht/objects/src/creator.ts decides about
-//                 deploys and deletes.
+//                 has named in the catalog (arrivals.ts). dht/objects/src/access/creator.ts decides
+//                 about deploys and deletes.
 //   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when
 //   a page piece  no class needs it.
 import {

@@ -1,6 +1,6 @@
 // Follows the migrations of a class's instances, for its status and for its sweep (sweep.ts), which
 // ends only when they have. An instance runs its migrations by itself, and has a timer for as long
-// as it does (dht/objects/src/events/migration-progress.ts).
+// as it does (dht/objects/src/classes/migration-progress.ts).
 
 import type { Timer } from '@halley/model'
 import { migrationProgressOf, migrationTimerOf } from '@halley/objects'

@@ -82,7 +82,7 @@ export type JobOutcomes = readonly [Outcome | Waiting, ...LaterOutcome[]]
 
 /**
  * Runs an invocation as `evaluate` does, and then the first few of the `later` invocations
- * (dht/objects/src/batch.ts).
+ * (dht/objects/src/turns/batch.ts).
  */
 export function evaluateJob(
   sandbox: Sandbox,

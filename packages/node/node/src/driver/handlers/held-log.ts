@@ -1,5 +1,5 @@
 // Holds back what the later calls of a batch log. Their outcomes may be discarded
-// (dht/objects/src/batch.ts), and the object's log must show only the runs that count.
+// (dht/objects/src/turns/batch.ts), and the object's log must show only the runs that count.
 
 import type { Logs } from '@halley/local-client'
 import type { LaterOutcome, Outcome, Waiting } from '@halley/objects'

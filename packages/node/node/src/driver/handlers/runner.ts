@@ -5,8 +5,8 @@
 //   cores ── sandbox.accepted ────────────────► recordAccepted
 //
 // An invocation may bring along later ones, which are queued for the same object. Such a batch runs
-// speculatively: the cores may still discard the later outcomes (dht/objects/src/batch.ts). So only
-// the first run is logged and counted at once, and each later one when the cores accept it.
+// speculatively: the cores may still discard the later outcomes (dht/objects/src/turns/batch.ts).
+// So only the first run is logged and counted at once, and each later one when the cores accept it.
 import { countRunEvent } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import { type Counters, countInvocation, type Logs, type Operators } from '@halley/local-client'
