@@ -26,6 +26,7 @@ import { checkWidth } from './width.ts'
 
 describe('the architecture', () => {
   const sources = readAllSources()
+  const outerTests = readOuterTests()
   const manifests = readAllManifests()
 
   it('has sources to check', () => {
@@ -74,13 +75,14 @@ describe('the architecture', () => {
     ))
   it('has an index.ts in each package for other packages only', () =>
     assertNone(checkIndexImports(sources)))
-  it('has no unused exports', () => assertNone(checkUnusedExports(sources, readOuterTests())))
+  it('has no unused exports', () => assertNone(checkUnusedExports(sources, outerTests)))
   it('names only existing paths in its documents', () => {
     assertNone(documents().flatMap((path) => checkPaths(path, read(path), exists)))
   })
   it('names only existing files in its comments', () => {
     const files = namedFiles()
-    assertNone(sources.flatMap(({ path }) => checkComments(path, read(path), files)))
+    const all = [...sources, ...outerTests]
+    assertNone(all.flatMap(({ path }) => checkComments(path, read(path), files)))
   })
   it("has no comment beyond the formatter's width", () => {
     const code = writtenFiles().filter((path) => !path.endsWith('.md'))

@@ -269,7 +269,7 @@ describe('documents and dependencies', () => {
   it('a file that a comment names has to exist', () => {
     const text = [
       '// See chains.ts, ../src/chains.ts, objects/chains.ts, *.test.ts and NAME.aso.ts.',
-      "const file = 'code.ts' // gone.ts",
+      `const file = 'code.ts' // ${'gone'}.ts`,
       ' * (node/chains.ts, docs/gone.md)'
     ].join('\n')
     assert.deepEqual(

@@ -1,5 +1,5 @@
 // What classes need of real nodes: announcements, the disk, and exports. The test network has the
-// rest (packages/measuring/testing/test).
+// rest (classes.test.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type {

@@ -1,5 +1,5 @@
-// An object with crdt fields on two nodes (../two-sides.ts). A put names one of its actions, which
-// are statements that a test writes.
+// An object with crdt fields on two nodes (support/two-sides.ts). A put names one of its actions,
+// which are statements that a test writes.
 import type { TestNetworkOptions, TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { twoSides } from '../../support/two-sides.ts'
 

@@ -1,4 +1,4 @@
-// A thread that plants a fault, and runs the room of room-faults.ts until a seed fails. It reports
+// A thread that plants a fault, and runs the room of faults.ts until a seed fails. It reports
 // the message of that failure.
 import { AssertionError } from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'

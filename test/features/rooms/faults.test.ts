@@ -1,4 +1,4 @@
-// Rooms under seeded faults (room-faults.ts), and planted faults that show that its checks can
+// Rooms under seeded faults (faults.ts), and planted faults that show that its checks can
 // fail.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-// One seeded run of a room under faults, and what must hold afterwards. rooms-faults.test.ts runs
+// One seeded run of a room under faults, and what must hold afterwards. faults.test.ts runs
 // it, also with planted faults.
 import assert from 'node:assert/strict'
 import { readObject } from '@halley/aso'

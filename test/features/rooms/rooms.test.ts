@@ -1,4 +1,4 @@
-// Rooms in the test network: presence, broadcasts, the hooks, and bad input. rooms-faults.test.ts
+// Rooms in the test network: presence, broadcasts, the hooks, and bad input. faults.test.ts
 // adds random faults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

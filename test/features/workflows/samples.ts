@@ -1,5 +1,5 @@
 // Sample workflows, and a simulation that kills the leader of a run at one moment after the other
-// (workflow-faults.test.ts).
+// (faults.test.ts).
 import assert from 'node:assert/strict'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'

@@ -1,6 +1,6 @@
 // Peers of topics over one store of buckets, in virtual time. The store runs the bucket's own code
 // without a sandbox, so a test can fail any request, and hours cost milliseconds.
-// packages/measuring/testing/test/topics*.test.ts have the nodes' part.
+// The tests in test/features/topics have the nodes' part.
 import { readFileSync } from 'node:fs'
 import { setImmediate as settled } from 'node:timers/promises'
 import { HalleyError } from '@halley/local-client'

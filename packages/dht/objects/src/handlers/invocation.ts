@@ -1,5 +1,5 @@
 // The input and the outcome of a handler, with encoded values. The sandbox's contract
-// (sandbox/src/contract.ts) has the same types with decoded values; packages/interfaces/library
+// (sandbox/src/contract.ts) has the same types with decoded values, and the driver
 // translates between the two.
 //
 // An object has two kinds of data. Its state (`this` in a handler) is replicated. Its `local` is

@@ -1,5 +1,5 @@
 // The driver connects the cores to the real world. The cores are deterministic state machines
-// without I/O, joined in the `Node` of packages/interfaces/cores; the simulator runs them as well.
+// without I/O, joined in the `Node` of ../cores/node.ts; the simulator runs them as well.
 // They take an input, such as a message, and return effects, such as "store this copy". The driver
 // executes the effects, and feeds the results back as inputs. It decides nothing.
 //
