@@ -1,6 +1,7 @@
-// Keeps one host from crowding a swarm out with its ports. The rule: a public address or IPv6 /64
-// has four places in a swarm, which go to its latest peers. Its other peers are spares. A private
-// address has no limit, because it may stand for a whole site.
+// Keeps one host from crowding other peers out of a swarm (the peers of one torrent) by announcing
+// many ports. The rule: of the peers at one public address or IPv6 /64, only the latest four have a
+// place in the swarm. The others are called spares. A private address has no limit, because it may
+// stand for a whole site.
 //
 // Spares are never candidates for a choice of peers (choice/, mainline/proximity.ts), and the DHT's
 // objects drop them (swarm/places.ts). The tables keep them, and list them last (table/peers.ts). A

@@ -3,8 +3,8 @@
 // serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates
 // it.
 //
-// `policy` has the settings and the lists. `table` has the swarms, and `traffic` each key's bytes.
-// The `ledger` replicates both between the gateways.
+// `policy` has the settings and the lists. `table` has the swarms, and `traffic` the bytes of each
+// user's key. The `ledger` replicates `table` and `traffic` between the gateways.
 import { hash, randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { parseDuration } from '@halley/model'
@@ -71,6 +71,7 @@ export interface KeyView {
 }
 
 interface ListChange {
+  /** How many torrents the list has after the change. */
   readonly count: number
   /** How many of the info-hashes that were just allowed stay refused. Absent if none. */
   readonly denied?: number
@@ -86,13 +87,16 @@ interface Paging {
  * With more, the peers are only hidden until they expire.
  */
 const ENDED_OBJECTS = 100
-/** Each takes two gets or four, and 41 bytes of a URL. */
+/**
+ * The most info-hashes in one request for counts. Each costs two or four gets, and 41 bytes of the
+ * URL.
+ */
 const MAX_COUNTED = 100
-/** A long list yields to the event loop after this many. */
+/** Work on a long list yields to the event loop after this many info-hashes. */
 const HASHES_AT_ONCE = 20_000
 /**
- * A list holds the second until which each name is listed. This value marks a removed name, and
- * `NEVER` one that does not expire.
+ * A list maps each info-hash or key to the second at which it expires. This value marks a removed
+ * entry, and `NEVER` marks an entry that does not expire.
  */
 const REMOVED = 0
 /** A deployed tracker object is a part of the policy, which has to fit into one value. */
@@ -182,7 +186,8 @@ export class TrackerAdmin {
       throw invalid(`"code" has to be JavaScript of at most ${CODE_BYTES / 1_024} KiB`)
     const { policy, now } = this.#parts
     const checked = await checkTrackerCode(code, now, true)
-    // Gateways of the previous release need these two fields to treat the object as this one does.
+    // Gateways of the previous release read `strict` and `dualStack`. With these values they treat
+    // the object as this release does.
     const dualStack = !(checked.keepsPeers && checked.perClient)
     const object = { ...checked, strict: true, dualStack }
     await policy.set({ object })
@@ -223,6 +228,10 @@ export class TrackerAdmin {
     return this.#changeOf(list, added)
   }
 
+  /**
+   * The answer to a change of a list. For the allow list, it counts the added torrents that are
+   * also denied.
+   */
   async #changeOf(list: SharedList, added: Buffer): Promise<ListChange> {
     const { policy } = this.#parts
     const count = list.count()

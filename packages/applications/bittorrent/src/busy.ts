@@ -18,7 +18,10 @@ export function whileBusy<T>(request: () => Promise<T>): Promise<T> {
   return repeat(request, ['BUSY'])
 }
 
-/** Retries an idempotent part of a long job, which one slow node should not undo. */
+/**
+ * Retries a request that has timed out or missed its quorum. The request has to be idempotent. This
+ * is for the parts of a long job, which should not fail because of one slow node.
+ */
 export function whileSlow<T>(request: () => Promise<T>): Promise<T> {
   return repeat(request, ['TIMEOUT', 'READ_QUORUM_UNMET', 'WRITE_QUORUM_UNMET'])
 }
@@ -34,13 +37,13 @@ function repeat<T>(request: () => Promise<T>, codes: readonly string[]): Promise
 }
 
 /**
- * How long a client of the DHT waits for an object: longer than for a round of the ledger, and less
- * than the 5 s after which some give up.
+ * How long a client of the DHT waits for a swarm's object. That is longer than the wait for a round
+ * of the ledger (ledger/limits.ts), and less than the 5 s after which some clients give up.
  */
 const OBJECT_WAIT_MS = 4_500
 
 /**
- * Limits a client's wait for a result, unless that is there already.
+ * Limits the wait for a result that is a promise. Any other result is returned as it is.
  * @throws BittorrentError SWARM_UNREACHABLE
  */
 export function inTime<T>(result: T, limitMs = OBJECT_WAIT_MS): T {
@@ -53,7 +56,7 @@ export function inTime<T>(result: T, limitMs = OBJECT_WAIT_MS): T {
 const STEP_MS = 100
 
 /**
- * Waits for a request, which continues if it takes too long.
+ * Waits at most `ms` for a request. After a timeout the request itself continues.
  * @throws BittorrentError SWARM_UNREACHABLE
  */
 export function within<T>(ms: number, request: Promise<T>): Promise<T> {

@@ -1,9 +1,10 @@
-// The swarms that the Mainline node serves, under the network's policy. They are kept apart from
-// those of the trackers unless the operator joins the two: the DHT answers anybody, and a tracker
-// cannot tell which torrents are private (BEP 27).
+// The view of the swarms that the Mainline node gets. `dhtSwarms` applies the operator's policy,
+// and limits how long a query waits.
 //
-// If they are joined, `TableSwarms` answers from memory, and lets announcements share the ledger's
-// rounds.
+// The DHT's swarms are kept apart from the trackers' swarms, because the DHT answers anybody, and a
+// tracker cannot tell which torrents are private (BEP 27). If the operator joins the two
+// (`joinDht`), `TableSwarms` serves the DHT from the trackers' table in memory, and gathers
+// announcements so that many share one round of the ledger (ledger/ledger.ts).
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Endpoint, Family } from '@halley/mainline'
@@ -19,8 +20,8 @@ import { UNREGISTERED } from './tracker/core.ts'
 /** Time between two batches of announcements. No download waits for their answers. */
 const GATHER_MS = 100
 /**
- * Lookups per second that may read the other gateways' logs before they report an unknown swarm.
- * The rest may miss the last second.
+ * A lookup that finds no peers reads the other gateways' logs and looks again, up to this rate per
+ * second. Further lookups may miss the announcements of the last second.
  */
 const CATCH_UPS = { address: 1, all: 2, burst: 10 } as const
 /** How long a lookup waits for the network. Some clients give up after two seconds. */
@@ -30,8 +31,8 @@ const LOOKUP_MS = 1_500
 export function dhtSwarms(rules: Rules, store: () => Swarms, history?: Announcements): Swarms {
   let isOverdue = false
   /**
-   * Queries wait for the policy only once. A gateway that has never had a quorum would otherwise
-   * stall every lookup that passes it.
+   * Waits for the policy to be loaded. Once that has timed out, no later query waits. A gateway
+   * that has never had a quorum would otherwise stall every lookup that passes it.
    */
   const waitForPolicy = async () => {
     const loading = rules.loading()
@@ -60,8 +61,9 @@ export function dhtSwarms(rules: Rules, store: () => Swarms, history?: Announcem
       const stored = store()
         .announce(infoHash, peer, what)
         .catch((error: unknown) => {
-          // A client would drop a gateway that answers with errors throughout an outage. But one
-          // that is busy or slow is worth a retry.
+          // In an outage, the client is told that the announcement succeeded, because it would drop
+          // a gateway that keeps answering with errors. If the network is only busy or slow, the
+          // client gets the error, since a retry may succeed.
           const { code, details } = tolerateOutage(error)
           if (code === 'SWARM_BUSY' || details.cause === 'TIMEOUT') throw error
         })

@@ -1,6 +1,6 @@
-// The rules for swarms that have peers of both IP versions. Only an answer by HTTP has a list for
-// each (BEP 7), and it needs both: aria2 and Transmission announce by one version only, although
-// they can reach peers of either.
+// The rules for swarms that have peers of both IP versions. Only an answer by HTTP has a list of
+// peers for each version (BEP 7). The tracker fills both lists, because aria2 and Transmission
+// announce themselves by one version only, although they can reach peers of either.
 import type { Family } from '@halley/mainline'
 
 /** What a swarm has of one IP version. */
@@ -12,12 +12,13 @@ export interface Supply {
 }
 
 /**
- * How many of the `max` places in an answer go to peers of the other IP version. They get those
- * that the client's own version leaves free.
+ * How many of the `max` places in an answer go to peers of the other IP version than the client's.
+ * Normally these are the places that the client's own version leaves free.
  *
- * If only one version has seeds, the other one needs clients that connect the two. A client that
- * asks by IPv6 probably has IPv4 too, so IPv4 then gets a quarter of its places, but never its only
- * one. A client that has both versions rarely asks by IPv4 alone.
+ * If only one version has seeds, the swarm needs clients that connect the two versions (bridges). A
+ * client that asks by IPv6 probably has IPv4 too. So a quarter of its places are then reserved for
+ * IPv4, unless it wants only one peer. Nothing is reserved for a client that asks by IPv4, because
+ * a client with both versions rarely asks by IPv4 alone.
  */
 export function placesForOther(max: number, family: Family, own: Supply, other: Supply): number {
   const isBridge = family === 6 && own.hasSeed !== other.hasSeed && max > 1

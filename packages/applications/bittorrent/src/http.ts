@@ -1,5 +1,5 @@
-// The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits the
-// connections of each address, and their time.
+// The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits how many
+// connections each address may have, and how long they may take.
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
@@ -39,7 +39,7 @@ const CHECK_MS = 1_000
 const STALLED_MS = 60_000
 /** Time that an idle connection is kept open. */
 const IDLE_MS = 5_000
-/** Time between two attempts to open a port again. */
+/** Time between two attempts of `resetWaiting` to open the port again. */
 const REOPEN_MS = 100
 /** Time for open requests to finish when the server stops. */
 const GRACE_MS = 5_000
@@ -58,7 +58,7 @@ const releases = new WeakMap<object, () => void>()
 /** Where each server listens, until it is stopped. */
 const listening = new WeakMap<Server, ListenOptions>()
 
-/** The server does not listen yet. */
+/** Creates the server, which does not listen yet. */
 export function createHttpServer(options: HttpServerOptions, listener: RequestListener): Server {
   const { counts, busy, connections = MAX_CONNECTIONS } = options
   const server: Server = createServer(
@@ -91,8 +91,8 @@ export function createHttpServer(options: HttpServerOptions, listener: RequestLi
     }
     socket.destroy()
   })
-  // A connection could not be accepted, as when the process has no file descriptors left. Without a
-  // listener that would end the process.
+  // An error after the start means that a connection could not be accepted, as when the process has
+  // no file descriptors left. Without a listener, the error would end the process.
   server.once('listening', () => server.on('error', counts.fault))
   return server
 }
@@ -139,7 +139,7 @@ export function resetWaiting(server: Server): void {
     // A failure is reported as the server's error.
     setTimeout(reopen, REOPEN_MS).unref()
   }
-  // The method of an HTTP server would close its idle connections too.
+  // This uses the TCP server's `close`, because the HTTP server's would close idle connections too.
   TcpServer.prototype.close.call(server)
   reopen()
 }

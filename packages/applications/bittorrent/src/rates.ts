@@ -1,9 +1,9 @@
 // Limits how often a client may send an expensive request: a token bucket for each address, and one
 // for all addresses together.
 //
-// A local address may be a proxy or a NAT with many clients behind it, so it may exceed its own
+// A private address may be a proxy or a NAT with many clients behind it, so it may exceed its own
 // rate. It can do so only while the common bucket is more than half full, which leaves the other
-// half to the others.
+// half to all other addresses.
 
 import { LruMap, type Rate, TokenBucket } from '@halley/basics'
 import { holderOf, isLocal } from '@halley/mainline'
@@ -17,8 +17,8 @@ export interface Rates {
   /** Size of the buckets: as many requests as in this many seconds may come at once. */
   readonly burst: number
   /**
-   * A larger bucket for each address: a client announces all its torrents when it starts. Default:
-   * none.
+   * The size of each address's bucket, if it is to be larger than `burst` makes it: a client
+   * announces all its torrents when it starts. Default: none.
    */
   readonly start?: number
 }
@@ -29,11 +29,14 @@ export type RateOptions = Partial<Pick<Rates, 'address' | 'all'>>
 export class RateLimit {
   readonly #address: Rate
   readonly #all: TokenBucket
-  /** Tokens of the common bucket that neither a local address nor a client's start can take. */
+  /**
+   * Half of the common bucket. A private address that exceeds its rate cannot take these tokens,
+   * and `start` is capped at this number.
+   */
   readonly #reserve: number
   readonly #addresses = new LruMap<string, TokenBucket>(MAX_ADDRESSES)
 
-  /** An operator who lowers the rate of an address also gives up the larger bucket. */
+  /** If the operator has lowered the rate of an address, `start` does not apply. */
   constructor(defaults: Rates, chosen?: RateOptions) {
     const { address, all, burst, start = 0 } = { ...defaults, ...chosen }
     this.#reserve = (all * burst) / 2

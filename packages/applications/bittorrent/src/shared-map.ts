@@ -1,8 +1,9 @@
-// A small map that all gateways share, stored as one plain value. The latest write of each name
-// wins, so concurrent versions merge without losing changes of different names.
+// A small map that all gateways share, stored as one plain value. It holds the policy, the list of
+// gateways, or the list of the ledger's logs. The latest write of each name wins, so concurrent
+// versions merge without losing changes of different names.
 //
-// This package merges its shared data itself, because an object's handlers run on a budget, and a
-// takedown has to work during a flood.
+// The gateways merge the versions themselves, and do not leave that to an object. An object's
+// handlers run on a budget, and denying a torrent has to work during a flood.
 import { eachOf } from '@halley/clock'
 import { isPlainObject, TRACKER_PREFIX } from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
@@ -75,13 +76,17 @@ export class SharedMap {
    * that this node has not seen.
    */
   propose(name: string, value: Value): Promise<void> {
-    // A proposal's time is negative. So it loses to any write, and to a proposal with a smaller
-    // clock reading.
+    // A proposal is stamped with the negated time. So it loses to any write, and to a proposal with
+    // a smaller clock reading.
     return this.#put({ [name]: value }, (heldAt) =>
       heldAt === undefined ? -this.#now() : undefined
     )
   }
 
+  /**
+   * Reads the map, applies the changes, and writes it back. `stampOf` gets the time of a name's
+   * present value, and returns the time for the change, or undefined to skip it.
+   */
   #put(
     changes: Readonly<Record<string, Value>>,
     stampOf: (heldAt: number | undefined) => number | undefined

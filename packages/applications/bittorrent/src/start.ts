@@ -201,7 +201,8 @@ export async function startBittorrent(
       keyEnforcement.stop()
     ])
     for (const stopTimer of timers) stopTimer()
-    // The feed's entries are durable in the ledger, so a stop need not outwait an outage.
+    // The feed's entries are durable in the ledger, so a stop waits only briefly for them to be
+    // published.
     await Promise.race([publishing, setTimeout(PUBLISHING_MS, undefined, { ref: false })])
     await Promise.all([ledger.stop(), stores.stop()])
   }

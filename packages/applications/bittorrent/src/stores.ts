@@ -49,6 +49,7 @@ export interface StoresParts {
   onNotice(warning: string): void
 }
 
+/** The stores that serve one tracker object: one row of the table above. */
 interface Arrangement {
   readonly trackers: TrackerSwarms
   readonly dht: Swarms
@@ -108,6 +109,7 @@ export class Stores {
     await this.#retiring
   }
 
+  /** The arrangement for the present tracker object. It is rebuilt when that object has changed. */
   #current(): Arrangement {
     const { policy, given, onNotice } = this.#parts
     const object = policy.object ?? given
@@ -122,6 +124,7 @@ export class Stores {
     return this.#arrangement
   }
 
+  /** Lets the present arrangement finish its requests in the background. */
   #retire(): void {
     const { keepers = [], chooser } = this.#arrangement ?? {}
     const settled = [...keepers, chooser].map((part) => part?.settle())
@@ -142,6 +145,7 @@ export class Stores {
     return { ...this.#builtIn(chooser), chooser }
   }
 
+  /** The arrangement without a tracker object, or with one that only chooses. */
   #builtIn(chooser: ObjectChooser | undefined): Arrangement {
     const { node, code, counts, load, table, dhtTable, trackerProximity, onNotice } = this.#parts
     const keeper = new SwarmKeeper(node, {
@@ -178,23 +182,27 @@ export class Stores {
     }
   }
 
+  /** The arrangement for a tracker object that keeps its peers. */
   #inObjects(object: TrackerCode): Arrangement {
     const { node, given, counts, load, table } = this.#parts
     const report = this.#reporter('failed')
     const onError = ({ code, message, details }: BittorrentError) => {
-      // REFUSED is the object's own decision.
+      // Reports a fault of the object or an exceeded budget. REFUSED is no fault, but the object's
+      // own decision.
       if (
         code === 'SWARM_REFUSED' ? details.cause !== 'REFUSED' : details.cause === 'BUDGET_EXCEEDED'
       )
         report(message)
     }
-    // Gateways may be started with different files, and would replace each other's code for ever.
+    // Only a deployed object replaces the code of existing swarms (swarm/upgrading.ts). Gateways
+    // may be started with different files, and would keep replacing each other's code.
     const store =
       object === given ? node : upgrading(node, object.code, this.#reporter('was not deployed'))
     const options = { code: object.code, declared: object, counts, load, onError }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
-    // An object with `perClient` would otherwise run several times for one client.
+    // With `perClient`, an answer has peers of one IP version only. The object would otherwise run
+    // several times for one client.
     const trackers = new ObjectSwarms(joined, !object.perClient)
     // Browsers stay in the table.
     const sources = [

@@ -114,7 +114,8 @@ export interface Swarms {
   /** Whether that choice depends on the client. */
   readonly isPerClient?: boolean | undefined
   /**
-   * Set if the store uses round-trip times. With `probe`, they are worth a connection to the client
+   * Set if the store uses round-trip times. With `cheap`, it gets only the times that cost nothing
+   * to measure. With `probe`, the tracker may open a connection to the client to measure one
    * (tracker/round-trips.ts).
    */
   readonly timing?: 'cheap' | 'probe' | undefined

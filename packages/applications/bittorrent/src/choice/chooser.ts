@@ -1,6 +1,10 @@
-// Lets a chooser decide which peers each client is offered. The swarms stay in their store, which
-// supplies the candidates. So one chooser serves the DHT and the trackers, needs no quorum, and can
-// be replaced while the swarms live on.
+// Puts a chooser in front of a store of swarms (../swarms.ts). A chooser decides which peers a
+// client is offered: it is the operator's tracker object (tracker-object.ts), or the choice of near
+// peers (near-peers.ts).
+//
+// The swarms stay in their store, which supplies the candidates: the peers to choose from. So one
+// chooser serves both the DHT and the trackers, needs no quorum, and can be replaced without losing
+// the swarms.
 import type { TrackerClient } from '@halley/aso'
 import { defined, type LruMap } from '@halley/basics'
 import { type Endpoint, otherFamily, showEndpoint } from '@halley/mainline'
@@ -23,7 +27,10 @@ export interface Chooser extends Pick<Swarms, 'timing'> {
   ): Choice | Promise<Choice>
 }
 
-/** The peers of a larger swarm take turns. */
+/**
+ * The most candidates of one IP version that a chooser gets. In a larger swarm, the peers take
+ * turns as candidates.
+ */
 export const CANDIDATES = 1_000
 
 type ChosenSwarms = Omit<Swarms, 'peers'> & {
@@ -31,8 +38,9 @@ type ChosenSwarms = Omit<Swarms, 'peers'> & {
 }
 
 /**
- * Gives the chooser candidates of both IP versions.
- * @param times keeps the peers' round-trip times, for a store that does not
+ * Wraps a store so that `chooser` selects the result of `peers`, from candidates of both IP
+ * versions.
+ * @param times keeps the peers' round-trip times, for a store that does not keep them
  */
 export function chosenSwarms(
   store: Swarms,
@@ -78,8 +86,9 @@ export function drawFrom<Found>(
   { family, seedsFirst }: PeerQuery,
   sample?: number
 ): Found {
-  // No peer has port 0, so the client's own record is included, and a sample needs room for it. A
-  // sample is drawn as an answer would be, or a seed's would be half seeds.
+  // The store leaves out the peer that asks. No peer has port 0, so with that port the client's own
+  // record is included (see `clientOf`), and a sample needs one more place for it. A sample keeps
+  // `seedsFirst`, or half of the sample for a seed would be other seeds.
   const query =
     sample === undefined ? { max: CANDIDATES } : { max: sample + 1, ...defined({ seedsFirst }) }
   return store.peers(
@@ -90,8 +99,9 @@ export function drawFrom<Found>(
 }
 
 /**
- * @param known peers of the swarm. A lookup in the DHT need not say whether the client seeds, but
- *   its last announcement may have.
+ * Describes the client for a chooser.
+ * @param known peers of the swarm. A lookup in the DHT need not say whether the client is a seed,
+ *   but the client's own record among these peers may.
  */
 export function clientOf(
   { ip, port }: Endpoint,
@@ -104,6 +114,9 @@ export function clientOf(
   return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
 }
 
+/**
+ * The peers without the client itself and without spares (../address-limit.ts), at most `sample`.
+ */
 export function candidatesOf(
   client: Endpoint,
   peers: readonly SwarmPeer[],

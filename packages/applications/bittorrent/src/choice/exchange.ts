@@ -1,5 +1,6 @@
-// What a tracker object is told about the candidates, and what its answer means. tracker-object.ts
-// runs the object in between.
+// Builds the list of candidates that the operator's tracker object gets for one client, and
+// validates the object's answer. Candidates are the peers of the swarm that the object may offer.
+// tracker-object.ts calls both steps, and runs the object between them.
 import { isIP } from 'node:net'
 import type { TrackerClient, TrackerPeer } from '@halley/aso'
 import { canonicalIp, familyOf, ipBytes, showEndpoint, writeIp } from '@halley/mainline'
@@ -12,13 +13,15 @@ import { INTERVAL_SECONDS } from '../tracker/limits.ts'
 import type { Choice } from './chooser.ts'
 
 /**
- * With this many characters, a reason fits into a UDP packet, and into the status line of a client.
+ * The longest reason for a refusal, in characters. It fits into a UDP packet, and into the status
+ * line of a client.
  */
 const REASON_LENGTH = 200
 
 /**
- * The candidates as the object sees them, shuffled. Those that the client probably cannot reach
- * come last, so that they do not crowd out the others if the object takes the first few.
+ * The candidates as the object sees them, shuffled. Peers of an IP version that the client probably
+ * cannot reach come last, so that they do not crowd out the others if the object takes the first
+ * few.
  */
 export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]): TrackerPeer[] {
   const own = ipBytes(client.ip)
@@ -30,6 +33,7 @@ export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]
   }
   const peers: TrackerPeer[] = []
   for (const { ip, port, seed, rttMs } of candidates) {
+    // This shuffles as it copies (the "inside-out" Fisher-Yates shuffle).
     const at = Math.floor(Math.random() * (peers.length + 1))
     const sharedBits = sharedBitsOf(ip)
     peers.push(peers[at]!)
@@ -43,6 +47,7 @@ export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]
 }
 
 /**
+ * Validates what the object's onGet has returned.
  * @returns the choice, or the refusal that the client gets
  * @throws BittorrentError SWARM_REFUSED
  */
@@ -71,7 +76,10 @@ export function readReply(
   )
 }
 
-/** The object may name peers that have never announced themselves. */
+/**
+ * Validates the peers that the object has returned, and keeps at most as many as the client wants.
+ * The object may name peers that have never announced themselves.
+ */
 function offeredIn(items: readonly Value[], client: TrackerClient): SwarmPeer[] {
   // Only an answer by HTTP has a list for each IP version.
   const takesBoth = client.protocol === 'http'
@@ -96,6 +104,7 @@ function offeredIn(items: readonly Value[], client: TrackerClient): SwarmPeer[] 
   return [...offered.values()]
 }
 
+/** The error for a fault in the operator's tracker object. */
 export function mistake(message: string, cause = 'VALUE_INVALID'): BittorrentError {
   return new BittorrentError('SWARM_REFUSED', message, { cause })
 }

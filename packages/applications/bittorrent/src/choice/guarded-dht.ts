@@ -1,6 +1,10 @@
-// Lets a tracker object decide before a client of the DHT is stored. A client usually looks a swarm
-// up before it announces itself, and the verdict on the lookup then counts. But a token is valid
-// for every swarm, so the object is asked about an announcement that follows no lookup.
+// Keeps a client of the Mainline DHT out of a swarm if the operator's tracker object refuses it.
+// ../stores.ts wraps the DHT's swarms in this.
+//
+// A client usually looks a swarm up (`peers`) before it announces itself (`announce`). The object's
+// verdict on that lookup is remembered, and decides whether the announcement is stored. But the
+// token that a lookup returns is valid for every swarm (../mainline/tokens.ts), so an announcement
+// may come without a lookup. The object is then asked when the announcement arrives.
 
 import { LruMap } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
@@ -18,6 +22,8 @@ export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Sw
     MAX_ADDRESSES
   )
 
+  // Asks the object, as a lookup would. Resolves to true if the client is admitted, and else
+  // rejects.
   const ask = async (infoHash: Uint8Array, peer: Endpoint, { seed, rttMs }: Announcement) => {
     const want = {
       max: PEERS_DEFAULT,
@@ -65,7 +71,8 @@ export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Sw
 }
 
 /**
- * A client for which the object has failed is stored, or a mistake would empty all swarms.
+ * Whether a client is stored although `ask` has failed with this error. A refusal keeps the client
+ * out. A failure of the object does not, or a bug in the object would empty all swarms.
  * @throws the error if the object was not asked
  */
 function admitsDespite(error: unknown): boolean {

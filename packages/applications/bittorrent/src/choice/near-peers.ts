@@ -2,9 +2,10 @@
 // libtorrent asks for 200 peers and dials them in its own order, so an answer has to leave the far
 // ones out.
 //
-// The gateway serves as a landmark: neighbours are about equally far from it. A far gateway cannot
-// tell them from peers at the same distance in another direction. So it answers late, and a client
-// that announces at all gateways first dials what the near one has chosen.
+// The gateway serves as a landmark: peers that are near each other (neighbours) have about the same
+// round-trip time to it. A far gateway cannot tell a client's neighbours from peers at the same
+// distance in another direction. So a far gateway delays its answer. A client that announces itself
+// at all gateways then first dials the peers that the near gateway has chosen.
 import { setTimeout } from 'node:timers/promises'
 import type { TrackerClient } from '@halley/aso'
 import { PROXIMITY } from '../mainline/limits.ts'
@@ -12,8 +13,8 @@ import type { SwarmPeer } from '../swarms.ts'
 import type { Chooser } from './chooser.ts'
 
 /**
- * How much longer one gateway's round of the ledger may take than another's: several round trips
- * between continents.
+ * The delay of a far gateway's answer. It covers how much longer the near gateway's round of the
+ * ledger may take, which is several round trips between continents.
  */
 const HEAD_START_MS = 1_000
 /** A client with fewer neighbours gets the next nearest peers too. */
@@ -32,6 +33,10 @@ export const NEAR_PEERS: Chooser = {
   }
 }
 
+/**
+ * The peers for a client: the nearest seed, the client's neighbours, and a few at random. A client
+ * that is a seed gets no seeds.
+ */
 export function nearPeers(
   { rttMs: own, seed, wanted }: TrackerClient,
   candidates: readonly SwarmPeer[]
@@ -39,10 +44,12 @@ export function nearPeers(
   const drawn = sortedBy(seed ? candidates.filter((peer) => !peer.seed) : candidates, Math.random)
   const aSeed = drawn.filter((peer) => peer.seed).slice(0, 1)
   const timed = drawn.filter(({ rttMs }) => rttMs !== undefined)
-  // Few peers have a time just after the flag was given.
+  // Without enough round-trip times the choice is random. That happens just after the operator has
+  // turned the flag on.
   if (own === undefined || timed.length < drawn.length / 4)
     return [...new Set([...aSeed, ...drawn])].slice(0, wanted)
-  // All neighbours rank the same, so that they take turns.
+  // Peers within `nearMs` of the client's own time are its neighbours. They all have an excess of
+  // 0, so they keep their random order and take turns.
   const excessOf = ({ rttMs = Number.MAX_VALUE }: SwarmPeer) =>
     Math.max(0, Math.abs(rttMs - own) - PROXIMITY.nearMs)
   const ranked = sortedBy(drawn, excessOf)

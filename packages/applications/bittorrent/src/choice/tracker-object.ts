@@ -42,13 +42,17 @@ const LIMITS = {
   steps: 50_000_000,
   memoryBytes: 8_000_000
 }
-/** The encoded states of all swarms. Those that were used least recently begin again. */
+/**
+ * The object has a separate state for each swarm, in memory. This limits the encoded size of all
+ * states. Beyond it, the least recently used states are dropped, and begin again as the code
+ * declares them.
+ */
 const STATES_BYTES = 16 * 1_024 * 1_024
 /** What a state takes besides its content. */
 const ENTRY_BYTES = 200
 /**
- * A run that exceeds a limit with a larger state is repeated without that state. With a smaller
- * one, the code is at fault.
+ * If a run exceeds a limit and the swarm's state has at least this size, the run is repeated with a
+ * fresh state. If the state is smaller, the code is at fault.
  */
 const LARGE_STATE_BYTES = 4_096
 const EXCEEDED = new Set([
@@ -58,9 +62,10 @@ const EXCEEDED = new Set([
   'STEPS_EXCEEDED'
 ])
 /**
- * A short run is cheapest in the node's thread, where the sandbox runs deployed code. But it gives
- * long runs of such code a low priority, which would stall all swarms on a busy machine. So a run
- * counts as deployed only if its input is small, and the run before it was short.
+ * The bounds of a short run. The sandbox runs code that is marked `isDeployed` in the node's own
+ * thread, which is cheapest for a short run. But it gives long runs of such code a low priority,
+ * which would stall all swarms on a busy machine. So a run is marked only if its input is within
+ * these bounds, and the previous run took at most `steps`.
  */
 const SHORT = { peers: 200, stateBytes: 16_384, steps: 250_000 }
 
@@ -71,7 +76,8 @@ const ALWAYS_DUAL_STACK =
 const SEES_IPV6 = `. The peers have both IP versions; to ignore IPv6, use peers.filter(({ ip }) => !ip.includes(':'))`
 
 /**
- * What `perClient` may have. Objects may say that they are `strict` and `dualStack`, which all are.
+ * The fields that `perClient` may have if it is an object. `strict` and `dualStack` are accepted
+ * only as `true`, because every tracker object behaves that way.
  */
 interface Options {
   readonly sample?: number
@@ -94,16 +100,16 @@ export interface RunnerOptions {
   /** Called when a swarm's state has outgrown the limits. */
   onReset?(message: string): void
   /**
-   * Called once, when the object first keeps a swarm empty by a refusal that its client is not
-   * told.
+   * Called once, the first time that the object refuses a client of an empty swarm and the client
+   * is not told the reason. The swarm would stay empty without anybody noticing.
    */
   onLockout?(message: string): void
 }
 
 /**
  * Reads what the code declares, and tries it on a sample swarm if it is a chooser.
- * @param isDeploy refuses an object that has probably forgotten `perClient`, and would take the
- *   swarms out of the tables
+ * @param isDeploy also refuses an object that has neither `perClient` nor `onUpdate`. Its author
+ *   has probably forgotten `perClient`, and the object would move all swarms out of the tables
  * @throws HalleyError CODE_INVALID
  */
 export async function checkTrackerCode(
@@ -130,8 +136,8 @@ function declarationsOf(
 ): Omit<TrackerCode, 'code'> {
   const state = decodeValue(stored) as Record<string, Value | undefined>
   const hasOnUpdate = handlers.includes('onUpdate')
-  // Any other field may be the state of an existing object, and so may this one if the object keeps
-  // its peers.
+  // Options are read only from `perClient`, because any other field may belong to the object's own
+  // state. In an object with an onUpdate, which keeps its peers, `perClient` may be such state too.
   const options = !hasOnUpdate && isPlainObject(state.perClient) ? state.perClient : undefined
   const { sample = CANDIDATES, strict, dualStack, ...unknown } = (options ?? {}) as Options
   const [misspelt] = Object.keys(unknown)
@@ -193,6 +199,7 @@ export class ObjectChooser implements Chooser {
   #statesBytes = 0
   #sandbox: Promise<Sandbox> | undefined
   #loaded: Stored | undefined
+  /** Whether the previous run stayed within `SHORT.steps`. */
   #wasShort = true
   #hasLockedOut = false
   #isClosed = false
@@ -215,8 +222,8 @@ export class ObjectChooser implements Chooser {
   }
 
   /**
-   * A client for which the object fails is offered nobody, since the object may be there to hide
-   * peers.
+   * Asks the object which peers to offer. If the object fails, the client is offered no peers,
+   * since the object's purpose may be to hide them.
    * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, and TRACKER_REFUSED if the object refuses
    *   the client
    */
@@ -269,6 +276,7 @@ export class ObjectChooser implements Chooser {
     await (await this.#sandbox)?.close()
   }
 
+  /** Runs the object's onGet for one client, with the state of the client's swarm. */
   async #ask(request: TrackerRequest): Promise<Verdict> {
     const { infoHash, client } = request
     const caller = { id: 'gateway', address: client.ip, payload: request as unknown as Value }
@@ -294,13 +302,14 @@ export class ObjectChooser implements Chooser {
     if (logs.length > 0) this.#options.onLog?.(logs.join('; '))
     const answer = readReply(outcome.reply, client)
     if (answer instanceof BittorrentError) this.#noteRefusal(request, answer.message)
-    // A client that wants no peers is offered none, so it must not use up the object's turns or
-    // quotas.
+    // The state is not saved for a client that wants no peers. That client is offered none, so it
+    // must not use up turns or quotas that the object keeps in its state.
     if (client.wanted === 0) return answer
     if (outcome.stateChanged || outcome.localChanged) this.#keep(infoHash, outcome)
     return answer
   }
 
+  /** Calls `onLockout` if this is the first refusal that it describes. */
   #noteRefusal({ infoHash, client, peers }: TrackerRequest, reason: string): void {
     const isTold = client.wanted > 0 && client.protocol !== 'dht'
     if (isTold || peers.length > 0 || this.#hasLockedOut) return
@@ -311,7 +320,8 @@ export class ObjectChooser implements Chooser {
   }
 
   /**
-   * The state stays in CBOR, because decoding and encoding it would cost more than most policies.
+   * Runs one event in the sandbox. The state stays encoded as CBOR, because decoding and encoding
+   * it would cost more than most objects' handlers.
    */
   async #run(
     event: Pick<SandboxEvent, 'type' | 'caller'>,

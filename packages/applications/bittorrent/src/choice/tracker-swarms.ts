@@ -1,5 +1,9 @@
-// The trackers' table of swarms, with a chooser in front of it. Near peers are chosen once the
-// client is stored. A tracker object may refuse the client, so it is asked first.
+// Puts a chooser (chooser.ts) in front of the trackers' table of swarms. ../stores.ts uses one of
+// two wrappers:
+//
+// - `nearSwarms` offers near peers. It chooses them after the client was stored.
+// - `guardedSwarms` runs the operator's tracker object. The object may refuse the client, so it is
+//   asked before the client is stored.
 import {
   compactList,
   type Endpoint,
@@ -42,7 +46,8 @@ export function nearSwarms(table: SwarmTable, load: Load): TrackerSwarms {
     timing: NEAR_PEERS.timing,
     placesForOther: table.placesForOther.bind(table),
     async offer(infoHash, requester, want) {
-      // The choice is wrapped, so that a far client's delay does not hold up the queue.
+      // For a far client, the choice is a delayed promise (near-peers.ts). It is wrapped in an
+      // object, so that the queue does not wait for it.
       const choose = async () => ({ choice: peers(infoHash, requester, want) })
       const { choice } = await turns.run(
         swarmName(infoHash, want.family),
@@ -65,18 +70,20 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
       const name = swarmName(infoHash, want.family) + showEndpoint(peer)
       const draw = () => candidatesFor(object, table, infoHash, peer, want)
       const apply = (verdict: Verdict) => {
-        // A client for which the object has failed stays, or a mistake would empty all swarms.
+        // If the object has failed, the client is still stored, or a bug in the object would empty
+        // all swarms.
         const interval = verdict instanceof BittorrentError ? undefined : verdict.interval
         const what = isRefusal(verdict) ? LEAVES : announcementOf(interval)
         return { verdict, stored: storeAtOnce(table, infoHash, peer, what) }
       }
-      // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused
-      // one is neither stored nor renewed.
+      // A client that wants no peers is never told of a refusal, and gets the usual answer. But a
+      // refused client is neither stored nor renewed.
       const applyQuietly = (verdict: Verdict) =>
         isRefusal(verdict) ? { verdict: [], stored: undefined } : apply([])
       const needsVerdict =
         want.max > 0 || (peer.port > 0 && announcementOf(undefined).event !== 'stopped')
-      // A client's departure must not overtake its arrival.
+      // An announcement that needs no verdict, such as a departure, waits for the peer's pending
+      // verdict. Otherwise the departure could overtake the arrival.
       const decided = needsVerdict
         ? object.decide(
             infoHash,
@@ -98,8 +105,8 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
 }
 
 /**
- * A client that has announced itself by both IP versions is one candidate, so that the object can
- * count clients.
+ * The candidates of both IP versions. A client that has announced itself by both versions occurs
+ * only once, so that the object can count clients.
  */
 function candidatesFor(
   { sample }: ObjectChooser,
@@ -120,8 +127,8 @@ function candidatesFor(
 const LEAVES: Announcement = { event: 'stopped' }
 
 /**
- * The next run of the object has to see the change, and cannot wait for the round that makes it
- * durable.
+ * Stores an announcement, and also applies it to the table in memory at once. The next run of the
+ * object has to see the change, and cannot wait for the ledger's round that makes it durable.
  * @returns the outage, if there is one
  */
 async function storeAtOnce(
@@ -133,7 +140,7 @@ async function storeAtOnce(
   if (peer.port === 0 || (what === LEAVES && !table.has(infoHash, peer))) return undefined
   try {
     const durable = table.announce(infoHash, peer, what)
-    // Only the round may count a download.
+    // The change in memory omits the event, because only the round may count a completed download.
     table.announceBehind(
       infoHash,
       peer,

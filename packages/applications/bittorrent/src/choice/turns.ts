@@ -1,12 +1,13 @@
-// The queue of the clients that wait for a chooser. Swarms take turns, so a swarm with a costly
-// policy delays mostly itself. One client is served at a time, so that each run sees the state and
-// the peers that the last one left.
+// The queue of the clients that wait for a chooser (chooser.ts), which selects their peers. Swarms
+// take turns, so a swarm for which the tracker object is slow delays mostly its own clients. One
+// client is served at a time, so that each run of the chooser sees the state and the peers that the
+// previous run left.
 import { type Holder, Shares } from '@halley/membership'
 import { Backlog, FRESH_MS, type Load, OVERLOADED, UNHURRIED } from '../load/backlog.ts'
 
 /**
- * A client takes a slot, and one more for every 50 candidates that wait with it. One swarm may have
- * two thirds.
+ * The capacity of the queue. A client takes one slot, and one more for every 50 candidates that
+ * wait in memory with it. One swarm may have two thirds of the slots.
  */
 export const SLOTS = 32_000
 const CANDIDATES_PER_SLOT = 50
@@ -31,9 +32,10 @@ export class Turns {
   }
 
   /**
-   * No policy runs for FRESH_MS, so a run that takes longer has stalled: the sandbox is starting,
-   * or the process gets no CPU. That time does not count towards the wait of the other clients, or
-   * a gateway with only two of them would refuse one.
+   * For how long the current run has stalled. No chooser computes for as long as FRESH_MS, so any
+   * further time is a stall: the sandbox is starting, or the process gets no CPU. A stall does not
+   * count towards the wait of the other clients. Otherwise a gateway with only two clients could
+   * refuse one as overload.
    */
   get #stallMs(): number {
     if (this.#runningSince === undefined) return 0

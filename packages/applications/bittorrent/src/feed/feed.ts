@@ -1,12 +1,12 @@
 // The feed: a numbered list of entries from which a private tracker's web site learns what each
 // user has uploaded, downloaded and seeded of each torrent. An entry takes two steps:
 //
-// 1. It is written to the ledger (../ledger/ledger.ts) together with the report that caused it, so
-//    a crash keeps both or neither, and an announcement never waits for a majority. Each start of a
-//    gateway is a source, which numbers its entries.
-// 2. It is published: appended to an ordered object (feed.aso.js), which gives it its position, and
-//    takes each number of a source once. Every gateway has all entries in its ledger, so any of
-//    them can publish those of a gateway that has crashed.
+// 1. It is written to the ledger (../ledger/ledger.ts) together with the client's report that
+//    caused it. So a crash keeps both or neither, and an announcement never waits for a majority.
+//    Each start of a gateway has a random id, called its source, and numbers its own entries.
+// 2. It is published: appended to an ordered object (feed.aso.js). That object gives the entry its
+//    position in the feed, and accepts each number of a source only once. Every gateway has all
+//    entries in its ledger, so any gateway can publish the entries of one that has crashed.
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
@@ -61,7 +61,10 @@ const ENTRY_BYTES = ENTRY.expiry - ENTRY.at
 
 /** Entries in a batch. Even if they cannot be compressed, they fit into a row of 64 KiB. */
 const BATCH_ENTRIES = 500
-/** Half of what the rows of an object may take. */
+/**
+ * The size of the feed beyond which its oldest batches are deleted: half of what the rows of an
+ * object may take.
+ */
 const KEPT_BYTES = 512 * 1_024 * 1_024
 /** Entries that wait to be published: 150 bytes each. */
 const MAX_UNPUBLISHED = 4_000_000
@@ -110,8 +113,8 @@ export class Feed {
    */
   publish(): Promise<void> {
     return this.#publishing.run(async () => {
-      // An entry that is not durable yet must wait. After a crash, its client would be credited
-      // again.
+      // Only durable entries are published. If a crash lost an entry that was already published,
+      // its client would be credited again.
       let durable: (readonly [string, number])[] = []
       await this.#ledger.commit(() => {
         durable = [...this.#entries.sources].map(([source, { last }]) => [source, last])
@@ -169,12 +172,13 @@ export class Feed {
     }
   }
 
+  /** Publishes the entries of one source, up to the number `last`. */
   async #publish(source: string, last: number): Promise<void> {
     const progress = this.#entries.sources.get(source) as Progress
     if (progress.published >= last) return
     for (let after = await this.#send({ source }); ;) {
-      // The object's number is lower than one that it has confirmed only if the object was restored
-      // from a backup.
+      // `after` is the source's last number that the object has. It can be lower than a number that
+      // the object has confirmed before, but only if the object was restored from a backup.
       progress.published = Math.max(progress.published, after)
       const records = this.#entries.batch(source, progress.published, last)
       const count = records.length / ENTRY_BYTES
@@ -192,7 +196,8 @@ export class Feed {
   }
 
   /**
-   * Appends a batch, or without one only asks. Deploys the object at first use.
+   * Appends a batch to the feed's object. Without a batch, this only asks how far the source has
+   * got. Deploys the object at first use.
    * @returns the number of the source's last entry in the feed
    */
   async #send(value: Value & {}): Promise<number> {
@@ -266,8 +271,9 @@ class Entries extends Table {
 }
 
 /**
- * @param record where the entry's record would begin, which may be negative: a batch omits the key
- *   in front of each
+ * Decodes one entry of a batch.
+ * @param record the offset at which the entry's whole record would begin. It may be negative,
+ *   because a batch omits the key at the start of each record
  */
 function entryAt(bytes: Buffer, record: number, position: number): FeedEntry {
   const [uploaded, downloaded] = totalsAt(bytes, record + ENTRY.bytes)

@@ -1,5 +1,6 @@
-// Counts the announcements that this gateway has accepted in the last hour, in intervals of ten
-// seconds. The counts are in memory.
+// Counts the announcements that this gateway has accepted in the last hour, for the operator's view
+// (../admin.ts). They are counted by protocol, by IP version and by the client's program, in
+// intervals of ten seconds. The counts are kept only in memory.
 
 import { CountMap } from '@halley/basics'
 import { steadyMs, wallMs } from '@halley/clock'
@@ -26,7 +27,9 @@ export interface AnnouncementsView {
 export class Announcements {
   readonly #now: () => number
   readonly #startedAt: number
-  /** The counts of all three kinds of name, by the number of their interval. */
+  /**
+   * The counts of each interval, by its number. Protocols, IP versions and programs share one map.
+   */
   readonly #intervals = new Map<number, CountMap<string>>()
   readonly #clients = new Set<string>()
 

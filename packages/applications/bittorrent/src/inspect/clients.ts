@@ -1,5 +1,6 @@
-// Names a client's program by the first three bytes of its peer id (BEP 20), or by the `v` of its
-// DHT query. Clients choose both, so only the names in this table occur.
+// Names a client's program, for the operator's statistics. It is recognized by the first three
+// bytes of the peer id (BEP 20), or by the field `v` of a DHT query. Clients can send anything
+// there, so only the names in this table are reported, and the rest as "other".
 const PREFIXES: Readonly<Record<string, readonly string[]>> = {
   aria2: ['A2-'],
   BiglyBT: ['-BI'],
@@ -37,7 +38,10 @@ export function programOf(bytes: ArrayLike<number>, at = 0): string {
   return NAMES.get(codeAt(bytes, at)) ?? 'other'
 }
 
-/** `v` begins with the two letters that the program's peer ids have beside their dash (BEP 5). */
+/**
+ * The program of a DHT node. `v` begins with two letters (BEP 5), which the program's peer ids have
+ * after or before a dash.
+ */
 export function programOfNode(version: Uint8Array | undefined): string | undefined {
   if (version === undefined) return undefined
   const [first = 0, second = 0] = version

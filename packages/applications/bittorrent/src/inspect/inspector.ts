@@ -1,6 +1,7 @@
-// Shows the operator the swarms that the trackers and the DHT serve: the busiest ones, all of them,
-// given ones, and the peers of one. Objects are read past the gateway's cache, which stays as
-// clients need it.
+// Answers the operator's questions about swarms (../admin.ts): the busiest swarms, all swarms, the
+// counts of given ones, and the peers of one. It looks at each source of swarms, the trackers and
+// the DHT (source.ts). Its reads of objects bypass the gateway's cache, so that they do not evict
+// the swarms that clients need.
 import type { HalleyNode } from 'halley'
 import { invalid } from '../errors.ts'
 import type { Rules } from '../policy/rules.ts'
@@ -51,7 +52,10 @@ export class Inspector {
     return { ...page, swarms: page.swarms.filter((swarm) => this.#isServed(swarm)) }
   }
 
-  /** A torrent has an item for each source that knows it, or else one of zeros. */
+  /**
+   * The counts of these torrents. A torrent has one item for each source that knows it. If no
+   * source does, it has one item of zeros.
+   */
   async count(hashes: readonly Buffer[]): Promise<SwarmsPage> {
     const asked = hashes.flatMap((infoHash) =>
       this.#sourcesOf(infoHash).map((source) => ({ source, infoHash }))
@@ -64,7 +68,10 @@ export class Inspector {
     return { swarms: names.flatMap((infoHash) => byHash.get(infoHash) ?? { infoHash, ...none }) }
   }
 
-  /** The peers are in the order of their addresses, those of the trackers first. */
+  /**
+   * A page of a swarm's peers: first the trackers' peers and then the DHT's, each in the order of
+   * their addresses. A cursor is the index of a source, a dash, and the name of the last peer.
+   */
   async peers(infoHash: Buffer, cursor = '0-', limit: number): Promise<PeersPage> {
     const [, first, after = ''] = /^([01])-([\da-f]*)$/.exec(cursor) ?? []
     if (first === undefined) throw invalid('"after" has to be the "next" of a page')
@@ -84,9 +91,9 @@ export class Inspector {
   }
 
   /**
-   * The swarms that may be among the busiest. Objects have no index by size, and reading all of
-   * them would take too long. So these are the largest in the gateway's cache, and the first that
-   * its node stores.
+   * The swarms that may be among the busiest. A table has an index by size. Objects have none, and
+   * reading all of them would take too long. So the candidates among the objects are the largest
+   * swarms in the gateway's cache, and the first ones that its node stores.
    */
   async #candidates({ table, keeper }: Source, limit: number) {
     if (keeper === undefined) return { hashes: table?.index.busiest(limit) ?? [], isComplete: true }
@@ -101,7 +108,10 @@ export class Inspector {
     return { hashes, isComplete: hasAllOfTable && next === undefined && holdsAllKeys(this.#node) }
   }
 
-  /** The objects of a refused torrent may keep peers, which no client is offered. */
+  /**
+   * The sources to ask about a torrent: none if the policy refuses it. Its objects may still hold
+   * peers, but no client is offered them.
+   */
   #sourcesOf(infoHash: Buffer): readonly Source[] {
     return this.#rules.admits(infoHash) ? this.#sources() : []
   }

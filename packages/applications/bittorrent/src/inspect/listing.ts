@@ -1,9 +1,10 @@
-// Lists all swarms of the network, a page at a time. The order does not depend on their counts, so
-// a swarm that lasts is listed once, however its peers change.
+// Lists all swarms of the network for the operator, a page at a time. The order does not depend on
+// the swarms' counts, so a swarm that exists throughout is listed once, however its peers change.
 //
-// Each source (source.ts) has two stages: the swarms that have peers in its objects, and then the
-// rest of its table. A node has only some of the objects, so an export of the network finds their
-// keys.
+// The listing has two stages for each source (source.ts): first the swarms that have peers in the
+// source's objects, and then the other swarms of its table. This node stores only some of the
+// objects, so their keys come from an export of the whole network. A cursor names the stage and a
+// place in it.
 import { eachOf } from '@halley/clock'
 import { compareBits64, type Key, parseKey, positionOf } from '@halley/model'
 import type { HalleyNode } from 'halley'
@@ -27,6 +28,7 @@ interface Place {
   readonly after?: string | undefined
 }
 
+/** The result of one step, which reads a part of a stage. */
 interface Step {
   readonly swarms: readonly SwarmView[]
   /** Absent at the end of the stage. */
@@ -81,8 +83,9 @@ async function stepInObjects(
   const { keeper } = source
   if (keeper === undefined) return { swarms: [] }
   const { objects, silent, unread, next } = await node.export(page)
-  // An export goes by position. Its page may end elsewhere when it is read again for its other
-  // swarms.
+  // An export is ordered by the keys' positions. A page is read again if its swarms did not fit
+  // into one step, and it may then end at another key. So the step continues after the position of
+  // the last key.
   const byPosition = (a: Key, b: Key) => compareBits64(positionOf(a), positionOf(b))
   const roots = objects
     .map(({ key }) => key as Key)
@@ -94,7 +97,8 @@ async function stepInObjects(
   const swarms = await lookUp(taken, async (key) => {
     const { infoHash, family } = keeper.rootAt(key)!
     const counts = await keeper.readCounts(infoHash)
-    // A swarm has a root for each IP version, and is listed at the first that has peers.
+    // A swarm has a root object for each IP version. To be listed once, it is listed at the first
+    // root that has peers.
     const listedAt = ([4, 6] as const).find((one) => sizeOf(counts[one]) > 0)
     return listedAt === family
       ? swarmAt(source, infoHash, sumCounts(Object.values(counts)))
@@ -106,6 +110,7 @@ async function stepInObjects(
   return { swarms, isPartial, next: next === undefined ? undefined : { page: next, after: last } }
 }
 
+/** Lists swarms of the table, except those that `stepInObjects` has listed. */
 async function stepInTable(source: Source, { after = '' }: Place, room: number): Promise<Step> {
   const { table, keeper } = source
   const count = keeper === undefined ? room : Math.min(room, MAX_LOOKUPS)

@@ -38,7 +38,10 @@ export function sizeOf({ seeds, leechers }: SwarmCounts): number {
   return seeds + leechers
 }
 
-/** @param inObjects the counts of the source's objects, if the caller has read them */
+/**
+ * The counts of one swarm at one source.
+ * @param inObjects the counts of the source's objects, if the caller has read them
+ */
 export async function swarmAt(
   source: Source,
   infoHash: Buffer,
@@ -50,7 +53,7 @@ export async function swarmAt(
   const parts = [inObjects, inTable].filter((counts) => counts !== undefined)
   const swarm = { infoHash: infoHash.toString('hex'), ...sumCounts(parts), source: name }
   if (parts.filter((counts) => sizeOf(counts) > 0).length < 2) return swarm
-  // A peer may be in both stores.
+  // A peer may be both in the table and in the objects, so the distinct peers are counted.
   const peers = await peersAt(source, infoHash, '', Number.POSITIVE_INFINITY)
   const seeds = peers.filter(({ seed }) => seed).length
   return { ...swarm, seeds, leechers: peers.length - seeds }
@@ -68,7 +71,8 @@ export async function peersAt(
     const name = nameOfAddress({ ip, port })
     if (name > after) peers.set(name, { name, ip, port, seed })
   }
-  // Many clients of the DHT do not say that they are still seeds.
+  // A peer is a seed if either store says so, because many clients of the DHT do not repeat that
+  // they are seeds.
   for (const peer of table?.listPeers(infoHash, after, count) ?? [])
     peers.set(peer.name, { ...peer, seed: peer.seed || peers.get(peer.name)?.seed === true })
   return [...peers.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, count)

@@ -14,7 +14,10 @@ import { Backlog, type Load } from '../load/backlog.ts'
 import { valuesOf } from '../shared-map.ts'
 import { type Item, type Items, isAuthentic, type PutResult, type StoredItem } from './item.ts'
 
-/** Requests in progress. Even an overloaded node accepts sixteen; a burst waits here. */
+/**
+ * The most requests in flight. Even an overloaded node accepts sixteen. Further ones wait in
+ * `#backlog`.
+ */
 const MAX_REQUESTS = 16
 
 export class HalleyItems implements Items {

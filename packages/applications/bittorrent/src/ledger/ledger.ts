@@ -8,14 +8,19 @@
 //
 //   read the other logs ─► make the changes ─► write this log ─► answer
 //
-// A change of `commit` is on W disks before its answer, and every later round anywhere sees it. But
-// a write costs a disk some tens of KB, however little has changed. So peers, who announce again
-// anyway, use `commitLazily`: beyond WRITE_RATE, their round leaves its write to a later one.
-// If rounds fail, peers are changed in memory only (`commitSoft`), and a compaction logs them once
-// the network is back.
+// How soon a change is durable depends on the method:
 //
-// Each start of a gateway begins a new log, called a run. It takes over its node's earlier runs,
-// and those of gateways that are gone: the next compaction copies their records, and deletes them.
+// - `commit`: the change is on W disks (the write quorum) before it resolves, and every later round
+//   of any gateway sees it.
+// - `commitLazily`: beyond WRITE_RATE, the round leaves its write to a later round. A write costs a
+//   disk some tens of KB, however little has changed, and peers announce themselves again anyway.
+// - `commitSoft`: the same, but if the round fails, the change is still made in memory. A
+//   compaction logs it once the network is back.
+// - `commitBehind`: the change is made in memory at once, and logged later.
+//
+// Each start of a gateway begins a new log, called a run. A gateway takes over the earlier runs of
+// its node, and the runs of gateways that are gone. That means that its next compaction copies
+// their records into its own log, and then deletes those runs.
 import { hash, randomBytes } from 'node:crypto'
 import { TokenBucket } from '@halley/basics'
 import { every, steadyMs } from '@halley/clock'
@@ -30,7 +35,10 @@ import type { Table } from './table.ts'
 
 export type LedgerNode = LogNode & Pick<HalleyNode, 'id'>
 
-/** The type of records that are passed on, and belong to no table. */
+/**
+ * The type of a record that carries a message to the other gateways (`send`), and belongs to no
+ * table.
+ */
 const MESSAGE = 0
 
 /**
@@ -74,17 +82,24 @@ export class Ledger {
 
   /** The changes that wait for the next round. */
   #next: { readonly changes: (() => void)[]; readonly done: PromiseWithResolvers<void> } | undefined
-  /** While the changes of a round run: the promise that resolves when it has ended. */
+  /**
+   * Set while the changes of a round are being applied: the promise that resolves when the round
+   * has ended.
+   */
   #changing: Promise<void> | undefined
   /** The changes of `commitSoft` that wait for the next round. */
   #soft: { readonly changes: (() => void)[]; readonly done: Promise<void> } | undefined
-  /** While those changes run without a round: their rejected promise. */
+  /**
+   * Set while the changes of `commitSoft` are applied after their round has failed or timed out:
+   * their promise, which rejects.
+   */
   #changingInMemory: Promise<void> | undefined
   /** Whether the log has to be written before this round ends. */
   #mustWrite = false
   readonly #lazyWrites = new TokenBucket(limits.WRITE_RATE)
   /** Whether the tables have records of this gateway that its log lacks. */
   #hasUnlogged = false
+  /** Whether the last round has failed, or a round has taken too long for `commitSoft`. */
   #isFailing = false
   #hasReadOwnCopies = false
   /** Set while a round runs or is scheduled. */
@@ -101,9 +116,10 @@ export class Ledger {
    */
   #isUnlisted = false
 
+  /** The compaction in progress, of which each round takes one step. */
   #compaction: Generator<void, void> | undefined
   #compactedAt: number
-  /** Runs whose records a compaction has copied. */
+  /** The runs whose records a compaction has copied, and which are now to be deleted. */
   #copied: string[] = []
   #deleting: Promise<void> = Promise.resolve()
 
@@ -120,7 +136,8 @@ export class Ledger {
     this.#log = new LogWriter(node, this.#run)
     this.#stopTicking = every(limits.TICK_MS, () => {
       this.expire()
-      // The first node of a network would log failed requests until the others have started.
+      // An idle gateway starts polling only after it has read the logs once. Otherwise the first
+      // node of a network would log failed requests until the others have started.
       if (this.#isLoaded || this.#hasUnwritten) this.#poll()
     })
   }
@@ -189,6 +206,10 @@ export class Ledger {
     this.#apply([change])
   }
 
+  /**
+   * Begins a batch for `commitSoft`. Its changes run in the next round, or in memory if that round
+   * fails or is late.
+   */
   #softBatch() {
     const changes: (() => void)[] = []
     const apply = () => this.#apply(changes.splice(0))
@@ -255,8 +276,8 @@ export class Ledger {
     this.#isStopped = true
     this.#stopTicking()
     this.listen(undefined)
-    // `#begin` counts a failure, and rejects the requests that wait. Lazy changes are lost, as in a
-    // crash.
+    // A failure of this last round is ignored here, because `#begin` counts it and rejects the
+    // requests that wait. Lazy changes are then lost, as in a crash.
     if (this.#isBusy || this.#hasUnwritten) await this.commit().catch(() => {})
     await this.#deleting
     RUNNING.get(this.#node)?.delete(this.#run)
@@ -266,6 +287,7 @@ export class Ledger {
     return this.#log.isDirty || this.#hasUnlogged
   }
 
+  /** Schedules a round without changes, which reads the other logs and writes what is due. */
   #poll(): void {
     // `#begin` counts a failure of this round, and the next tick tries again.
     if (this.#next === undefined && !this.#isStopped) void this.commitLazily()
@@ -279,6 +301,7 @@ export class Ledger {
     else setImmediate(() => this.#begin())
   }
 
+  /** Runs the next round, and schedules another if changes have arrived meanwhile. */
   async #begin(): Promise<void> {
     const { changes, done } = this.#next!
     this.#next = undefined
@@ -302,8 +325,8 @@ export class Ledger {
   }
 
   /**
-   * The first flush writes what a failed round has left, so that changes do not pile up in memory
-   * while the network refuses them.
+   * One round, as drawn above. After a failed round, the log is flushed before new changes are
+   * applied, so that changes do not pile up in memory while the network refuses them.
    */
   async #round(changes: readonly (() => void)[], done: Promise<void>): Promise<void> {
     this.now = this.#clock()
@@ -339,8 +362,8 @@ export class Ledger {
   }
 
   /**
-   * Gives a gateway that starts without a quorum the peers on its node's disk. These logs may be
-   * stale, so none is taken over.
+   * Reads the logs from the node's own disk, so that a gateway that starts without a quorum still
+   * has peers. These copies may be stale, so no log is taken over.
    */
   async #readOwnCopies(): Promise<void> {
     const node = { get: (key: string) => ownCopy(this.#node, key) }
@@ -351,6 +374,7 @@ export class Ledger {
     this.#hasReadOwnCopies = true
   }
 
+  /** Reads the list of runs and the logs that are due, and updates `distances`. */
   async #readLogs(): Promise<void> {
     await this.#runs.read()
     const now = this.#clock()
@@ -422,6 +446,10 @@ export class Ledger {
     )
   }
 
+  /**
+   * A compaction is due if records are missing from the log, if the log is too large or too old, or
+   * if a run was taken over.
+   */
   #isCompactionDue(): boolean {
     if (this.#compaction !== undefined || this.#copied.length > 0 || this.#isStopped) return false
     const { bytes } = this.#log

@@ -8,8 +8,9 @@
  */
 export const ROUND_MS = 20
 /**
- * The writes for lazy changes: one every 20 s, and bursts. So a gateway with few clients still
- * writes before it answers, and they find each other at once through different gateways.
+ * The rate of writes for changes of `commitLazily`: one every 20 s, with bursts of ten. So a
+ * gateway with few clients still writes before it answers, and clients at different gateways find
+ * each other at once.
  */
 export const WRITE_RATE = { size: 10, gain: 1, everyMs: 20_000 } as const
 /** Interval at which an idle gateway reads the logs of the others, and expires records. */
@@ -52,11 +53,11 @@ export const COMPACT_ROWS = 6_000
 /** A gateway that writes renews its entry in the list of logs after this time. */
 export const RENEW_MS = 5 * 60_000
 /**
- * A log is read in each round for this time after a renewal, which leaves room for clocks that
- * differ.
+ * A log counts as active for this time after its entry was renewed, and is then read in every
+ * round. The margin is for clocks that differ.
  */
 export const ACTIVE_MS = 3 * RENEW_MS
-/** Other logs are read at this interval, in case a partition has hidden their end. */
+/** Inactive logs are read at this interval, in case a partition has hidden their last records. */
 export const DORMANT_MS = 60_000
 /** After this time without a renewal, other gateways take over a log: the network's grace time. */
 export const ABANDONED_MS = 7 * 86_400_000

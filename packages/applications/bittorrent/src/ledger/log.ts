@@ -7,8 +7,9 @@
 //   log/RUN/0/7      page 7 of an even generation
 //
 // A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new
-// generation, appends the records that still count, and then drops the generation before.
-// Generations alternate between two sets of keys, so they leave no tombstones.
+// generation of pages, appends the records that are still needed, and then drops the previous
+// generation. Even and odd generations have separate keys, and each overwrites the pages of the one
+// before last. So a compaction deletes no key, and leaves no tombstones.
 import {
   type Coordinate,
   EMPTY_VECTOR,
@@ -92,8 +93,8 @@ export class LogWriter {
   }
 
   /**
-   * The end of the previous compaction has to be durable, because the pages that it dropped are now
-   * overwritten.
+   * Begins a new generation. The end of the previous compaction has to be durable by now, because
+   * the new generation overwrites the pages that it dropped.
    */
   beginCompaction(): void {
     this.#seal()
@@ -122,6 +123,7 @@ export class LogWriter {
     const place = this.#node.coordinates()
     const head = { ...this.#head, tail: this.#records(), ...(place && { place }) }
     await whileBusy(() => this.#store(headKey(this.#run), head))
+    // The log is still dirty if records were appended during the write.
     this.isDirty = this.bytes !== bytes
   }
 
@@ -141,8 +143,8 @@ export class LogWriter {
     try {
       return (await this.#node.get(key)).context
     } catch (error) {
-      // The small side of a partition cannot confirm that a key is unused. It can add a version,
-      // and readers take the latest one.
+      // The minority side of a partition cannot confirm that a key is unused. The put is then made
+      // with an empty context. That may add a sibling, and readers take the latest version.
       if (hasCode(error, 'READ_QUORUM_UNMET')) return undefined
       throw error
     }
@@ -239,6 +241,7 @@ export class LogReader {
     return missing.size === 0
   }
 
+  /** Passes on the records of a page, except those that an earlier read has passed on. */
   #take({ generation, index, records }: Page): void {
     const { taken } = this.#progressOf(generation)
     const source = Buffer.from(records.buffer, records.byteOffset, records.length)

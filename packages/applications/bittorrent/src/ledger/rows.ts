@@ -1,6 +1,6 @@
-// A hash table whose rows have a fixed width and lie in one buffer. As JavaScript objects in a Map,
-// a million peers would take three times the memory, and the garbage collector would have to visit
-// them all.
+// A hash table whose rows have a fixed width and lie in one buffer. It is the base of the trackers'
+// tables (table.ts). As JavaScript objects in a Map, a million peers would take three times the
+// memory, and the garbage collector would have to visit them all.
 //
 // A row is named by its offset in `bytes`, and 0 means no row. `words` views the same buffer in
 // words of 4 bytes. Rows whose keys collide form a chain, through their last words:
@@ -93,6 +93,7 @@ export class Rows {
     return 0
   }
 
+  /** The index in `words` of a row's last word, which links it to the next row. */
   #link(row: number): number {
     return ((row + this.rowBytes) >> 2) - 1
   }
@@ -119,7 +120,8 @@ export class Rows {
     const old = this.bytes
     this.bytes = Buffer.alloc(2 * old.length)
     this.bytes.set(old)
-    // This frees it now. Otherwise it would stay until the next full garbage collection.
+    // This frees the old buffer now. Otherwise it would stay until the next full garbage
+    // collection.
     ;(old.buffer as ArrayBuffer).transfer(0)
     this.words = new Int32Array(this.bytes.buffer)
     this.#buckets = new Int32Array(2 * this.#buckets.length)

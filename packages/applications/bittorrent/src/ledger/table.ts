@@ -42,6 +42,8 @@ export class Table extends Rows {
   }
 
   /**
+   * Merges the record at offset `at` of `source`. It replaces the record with the same key if its
+   * bytes are greater. An expired record with a new key is ignored.
    * @param isOurs whether this gateway has to keep the record in its log
    * @param now seconds since 1970
    */
@@ -54,7 +56,8 @@ export class Table extends Rows {
     } else {
       let same = keyBytes
       while (same < recordBytes && source[at + same] === this.bytes[row + same]) same++
-      // If two logs have the same record, both keep it. Otherwise each might rely on the other.
+      // If two gateways' logs have the same record, both gateways keep it. Otherwise each might
+      // drop it and rely on the other.
       if (same === recordBytes && isOurs) this.#mark(row, 1)
       if (same === recordBytes || source[at + same]! < this.bytes[row + same]!) return
       this.tally(row, -1)
@@ -92,8 +95,8 @@ export class Table extends Rows {
   }
 
   /**
-   * Called before a record is logged again, which happens at least hourly. It may postpone the
-   * expiry.
+   * Called before a compaction logs a record again, which it does at least every COMPACT_MS
+   * (limits.ts). A subclass may postpone the expiry here.
    */
   renew(_row: number, _now: number): void {}
 

@@ -3,25 +3,32 @@
 //
 //   fresh ──(FRESH_MS)──► late ──(MAX_WAIT_MS, or OVERLOADED_WAIT_MS)──► refused
 //
-// A late job starts only if no fresh one can. So a burst is served in full, while under lasting
-// overload all effort goes into answers that are still prompt. Within each state, groups take
-// turns, so that the burst of one does not delay the others.
+// A job is fresh at first, and late once it has waited for FRESH_MS. A late job starts only if no
+// fresh one can. So a burst is served in full, while under lasting overload all effort goes into
+// answers that are still prompt. A job may belong to a group, such as a swarm or a client's
+// address. Groups take turns, so that a burst of one group does not delay the others.
 import { type Holder, Shares } from '@halley/membership'
 import { BittorrentError } from '../errors.ts'
 
-/** A request may pass two queues, and should still be answered within two seconds. */
+/**
+ * How long a waiting job counts as fresh. A request may pass two queues, and should still be
+ * answered within two seconds.
+ */
 export const FRESH_MS = 500
 /**
- * The limit for a burst. A refused client may not return for minutes, whereas one that waits
- * retries only after 15 s (BEP 15).
+ * The longest wait during a burst. A refused client may not return for minutes, whereas one that
+ * waits retries only after 15 s (BEP 15).
  */
 export const MAX_WAIT_MS = 10_000
-/** The limit under lasting overload. Some clients of the DHT give up after two seconds. */
+/** The longest wait under lasting overload. Some clients of the DHT give up after two seconds. */
 export const OVERLOADED_WAIT_MS = 1_500
 /** The interval at which waiting jobs are aged. */
 const TICK_MS = 20
 
-/** It is made once, because a stack trace would be most of a refusal's cost. */
+/**
+ * The error for a refused job. It is created once, because a stack trace would be most of a
+ * refusal's cost.
+ */
 export const OVERLOADED = new BittorrentError(
   'SWARM_BUSY',
   'requests arrive faster than they can be served'
@@ -36,8 +43,12 @@ export interface Load {
   /** Whether requests have lately been refused for lack of CPU. */
   readonly isOverloaded?: boolean
   now(): number
-  /** As `LoadMeter.include`. */
+  /**
+   * Adds a queue to the measure of load. Returns a function that removes it.
+   * @param waitMs how long the queue's oldest job has waited
+   */
   include(waitMs: () => number): () => void
+  /** Reports that a request was refused for lack of CPU. */
   refused(): void
 }
 
@@ -53,9 +64,14 @@ type QueueLoad = Pick<Load, 'now' | 'include' | 'refused'>
 
 export interface Job {
   readonly group?: string | undefined
-  /** Whose share of the running jobs it takes. It is the same for a whole group. */
+  /**
+   * Who is charged for the job's place among the running jobs (`Shares`). All jobs of a group have
+   * the same holders.
+   */
   readonly holders?: readonly Holder[]
-  /** @param ended must be called once, and not before this has returned */
+  /**
+   * @param ended must be called once when the job has ended, and not before `start` has returned
+   */
   start(ended: () => void): void
   refuse(error: BittorrentError): void
 }
@@ -112,15 +128,17 @@ export class Backlog {
   }
 
   /**
-   * Jobs that wait for a node that does not answer are no sign of a lack of CPU, so the meter hears
-   * only of a queue that moves.
+   * Whether a job has started recently. Waits and refusals are reported to `#load` only then. A
+   * queue that stands still waits for a node that does not answer, which is no sign of a lack of
+   * CPU.
    */
   get #isMoving(): boolean {
     return this.#load.now() - this.#startedAt < FRESH_MS
   }
 
   #tick(): () => void {
-    // Jobs behind one that never ends must not keep a stopped gateway's process alive.
+    // The timer is unreferenced, so that jobs behind one that never ends do not keep a stopped
+    // gateway's process alive.
     const timer = setInterval(() => this.#advance(), TICK_MS).unref()
     const exclude = this.#load.include(() =>
       this.#isMoving ? this.#load.now() - this.#oldest!.since : 0
@@ -131,14 +149,15 @@ export class Backlog {
     }
   }
 
+  /** Moves jobs from fresh to late, and refuses those that have waited too long. */
   #age(): void {
     const now = this.#load.now()
     const lateSince = this.#late.oldest?.since
     if (lateSince === undefined) this.#maxWaitMs = MAX_WAIT_MS
     for (const waiting of this.#fresh.takeBefore(now - FRESH_MS)) {
       this.#late.add(waiting)
-      // Jobs still turn late long after the first did. So this is no burst, and late jobs would
-      // wait in vain.
+      // Jobs are still becoming late, long after the oldest late job arrived. So the overload
+      // lasts, and late jobs would wait in vain.
       if (this.#isMoving && now - (lateSince ?? now) > OVERLOADED_WAIT_MS)
         this.#maxWaitMs = OVERLOADED_WAIT_MS
     }
@@ -181,7 +200,10 @@ class Groups {
     this.#byGroup.getOrInsertComputed(waiting.job.group, () => []).push(waiting)
   }
 
-  /** The oldest job of each group. A group that is sent back meanwhile comes again. */
+  /**
+   * The oldest job of each group. A group that `sendBack` moves during the iteration is visited
+   * again.
+   */
   *heads(): Iterable<Waiting> {
     for (const list of this.#byGroup.values()) yield list[0]!
   }
@@ -194,6 +216,7 @@ class Groups {
     this.#byAge.delete(head)
   }
 
+  /** Moves a group to the end of the line. */
   sendBack(group: Job['group']): void {
     const list = this.#byGroup.get(group)
     if (list === undefined) return

@@ -1,5 +1,6 @@
 // Reads how many packets Linux has dropped at a UDP port because nobody read them in time
-// (proc_net(5)). Other systems have no count for a socket.
+// (proc_net(5)), for gateway-load.ts. Other systems have no count for a socket, and the result
+// there is 0.
 import { readFile } from 'node:fs/promises'
 import { endianness } from 'node:os'
 import { type Endpoint, ipBytes } from '@halley/mainline'
@@ -13,7 +14,10 @@ export async function droppedAt(local: Endpoint): Promise<number> {
   return droppedIn(tables.join('\n'), local)
 }
 
-/** A listener on a wildcard has a socket for each address of its IP version. */
+/**
+ * Sums the drops of a listener's sockets in the text of /proc/net/udp and udp6. A listener on a
+ * wildcard address has a socket for each address of its IP version.
+ */
 export function droppedIn(table: string, { ip, port }: Endpoint): number {
   const bytes = Buffer.from(ipBytes(ip))
   const own = (endianness() === 'LE' ? bytes.swap32() : bytes).toString('hex').toUpperCase()

@@ -12,12 +12,14 @@ import { BEHIND_MS, Intake } from './intake.ts'
 
 /** A gateway counts as overloaded for this long after it has refused a request for lack of CPU. */
 const OVERLOADED_MS = 1_000
+/** The interval at which the kernel's count of dropped packets is checked. */
 const DROPS_MS = 1_000
 /** As many announcements as a seedbox may send by DHT when it starts. */
 const BURST_PACKETS = 5_000
 /**
- * The kernel's queue of a gateway that stays behind holds what it reads in this time. The usual
- * 10,000 packets would take a slow one many seconds.
+ * While a gateway stays behind with reading, the kernel's queue is cut to the packets that the
+ * gateway reads in `ms`, but no fewer than `minPackets`. The usual 10,000 packets would take a slow
+ * gateway many seconds.
  */
 const QUEUED = { ms: 700, minPackets: 1_000 }
 
@@ -122,8 +124,8 @@ export class GatewayLoad implements Load {
       }
       reported = dropped
     }
-    // Only a socket that had a full round can have overflowed, so a lightly loaded gateway reads no
-    // file.
+    // A socket can have overflowed only if a round of the event loop read as many packets as it may
+    // (`fullRounds`). So a lightly loaded gateway reads no file.
     let checkedRounds = 0
     const stopChecking = every(DROPS_MS, () => {
       socket.limitQueue?.(limitOf(queue))

@@ -1,11 +1,14 @@
-// Decides when the requests of one protocol start, and when new clients are turned away at the
-// lowest cost.
+// Admission control for the requests of one protocol: decides when a request starts, and when a new
+// client is turned away because the gateway is overloaded.
 //
-// A request in the kernel's queue can be neither answered nor refused, and only an upper bound of
-// its wait is known (`KernelQueue`). So while that bound is high, requests are read but held back.
-// A pool of clients that wait for their answers then runs dry, and the queue empties. If it does
-// not, clients arrive faster than the gateway can serve them. An overloaded gateway limits its
-// requests in flight, and spends next to nothing on the other clients.
+// A request that lies unread in the kernel's queue can be neither answered nor refused, and only an
+// upper bound of its wait is known (`KernelQueue`). While that bound is high, the gateway is
+// "behind". It then reads requests, but holds them back instead of starting them. If the load comes
+// from a fixed pool of clients that each wait for an answer, they stop sending, and the queue
+// empties. If the queue does not empty, clients arrive faster than the gateway can serve them.
+//
+// An overloaded gateway limits its requests in flight to a window, and spends next to nothing on
+// the other clients.
 import type { KernelQueue } from '@halley/clock'
 import { holderOf } from '@halley/mainline'
 import { type Holder, Shares } from '@halley/membership'
@@ -15,13 +18,16 @@ import { swarmName } from '../swarms.ts'
 export const BEHIND_MS = 100
 /** The longest hold. A queue that is still not empty then shows overload. */
 export const HOLD_MS = 500
-/** A queue that has not been empty for this long holds a flood, however few requests were read. */
+/**
+ * A queue that has not been empty for this long counts as a flood and not as a burst, however few
+ * requests were read.
+ */
 export const BURST_MS = 3_000
 /** Requests in flight under overload. That is enough for 5,000 a second if each takes 50 ms. */
 export const WINDOW = 256
 /**
- * The window once a hold has failed to empty the queue. A slow machine would take seconds to fill
- * the larger one.
+ * The window once a hold has failed to empty the queue. With fewer requests in flight, no client is
+ * turned away. A slow machine would take seconds to fill `WINDOW`.
  */
 export const MIN_WINDOW = 32
 
@@ -57,7 +63,8 @@ export class Intake {
   isFull(holders: readonly Holder[]): boolean {
     if (this.#inFlight.taken < MIN_WINDOW) return false
     const isFlooded = this.#queue.waitMs >= BEHIND_MS + HOLD_MS
-    // A slow gateway would take many seconds to read as much as a burst may have.
+    // A burst is limited in time too, because a slow gateway would take many seconds to read as
+    // many requests as a burst may have.
     const isBurst = this.#queue.mayBeBurst && this.#queue.waitMs < BURST_MS
     if (!this.#load.isOverloaded) return isFlooded && !isBurst
     return isFlooded || !this.#inFlight.hasRoomFor(holders)
@@ -66,7 +73,8 @@ export class Intake {
   /** Like `isFull`, and counts the refusal. */
   refuses(holders: readonly Holder[]): boolean {
     if (!this.isFull(holders)) return false
-    // A slow network fills the window too, and must not prolong the overload.
+    // The refusal counts as overload only if work waits for the CPU. A slow network fills the
+    // window too, and must not prolong the overload.
     if (this.#load.hasBacklog) this.#load.refused()
     return true
   }
@@ -82,6 +90,7 @@ export class Intake {
     return result
   }
 
+  /** Resolves when the gateway is no longer behind, or after HOLD_MS. */
   #caughtUp(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const until = this.#load.now() + HOLD_MS

@@ -187,7 +187,7 @@ export class Answers {
     return this.#store(infoHash, { ip: from.ip, port }, what, from, roundTrip)
   }
 
-  /** Stores an announcement that a client has made at other nodes. */
+  /** Stores an announcement that a client has made at other nodes of the DHT (follow-ups.ts). */
   async adopt(infoHash: Uint8Array, { client, seed, program }: Asker): Promise<void> {
     const peer = { ip: client.ip, port: client.port }
     await this.#store(
@@ -313,6 +313,9 @@ export class Answers {
     return hasToken ? undefined : { error: 'protocol', text: 'bad token' }
   }
 
+  /**
+   * Applies a rate limit, and warns the operator. Returns whose limit was reached, or undefined.
+   */
   #limit(limit: RateLimit, what: string, ip: string, now: number, isServed = true) {
     const reached = limit.take(ip, now, isServed)
     const flag = limit === this.#announcements ? '--announce-rate' : undefined
@@ -320,6 +323,10 @@ export class Answers {
     return reached
   }
 
+  /**
+   * Takes a place among the requests in flight. Returns the function that frees it, or undefined if
+   * there is no place.
+   */
   #enter(inFlight: Shares, what: string, ip: string): (() => void) | undefined {
     const release = inFlight.tryTake([holderOf(ip)])
     if (release === undefined) this.#options.counts?.full(`the DHT’s ${what}`)
@@ -338,6 +345,7 @@ export class Answers {
   }
 }
 
+/** The item in the arguments of a put, or the refusal if it is invalid. */
 function itemOf(args: Query['args']): Item | Refused {
   const value = args.get('v')
   if (value === undefined) return { error: 'protocol', text: 'v is missing' }

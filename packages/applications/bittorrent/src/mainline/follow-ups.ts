@@ -1,9 +1,10 @@
-// Finds the announcements that a gateway's clients have made elsewhere in Mainline, so that
-// proximity has peers to choose from.
+// Finds the announcements that a gateway's clients have made at other nodes of the Mainline DHT, so
+// that proximity.ts has peers to choose from.
 //
 // A client that knows the rest of Mainline announces itself at the nodes nearest to the info-hash,
-// which are rarely gateways. So once two clients have asked for a swarm, the gateway looks it up
-// too. It accepts only those clients, because it knows the distance of nobody else.
+// which are rarely gateways. So once two clients have asked this gateway for a swarm, the gateway
+// looks the swarm up in Mainline itself. Of the peers that it finds, it accepts only the clients
+// that have asked, because it has measured the round-trip time to no others.
 
 import { LruMap, TokenBucket } from '@halley/basics'
 import { type Endpoint, hexOf, showEndpoint } from '@halley/mainline'
@@ -16,6 +17,7 @@ export interface FollowUpsParts {
   onFound(infoHash: Uint8Array, asker: Asker): void
 }
 
+/** A client that has asked this gateway for the peers of a swarm. */
 export interface Asker {
   readonly client: MeasuredClient
   readonly seed: boolean
@@ -27,7 +29,10 @@ export class FollowUps {
   readonly #budget = new TokenBucket(FOLLOW_UPS.rate)
   /** The clients that were not found yet, by info-hash, and then by address and port. */
   readonly #askers = new LruMap<string, LruMap<string, Asker>>(FOLLOW_UPS.swarms)
-  /** The swarms to look up, the next first. */
+  /**
+   * The swarms to look up, the next first, each with the time of its next try and the tries that
+   * are left.
+   */
   readonly #due = new Map<string, { readonly at: number; left: number }>()
 
   constructor(parts: FollowUpsParts) {
@@ -40,8 +45,8 @@ export class FollowUps {
 
   asked(infoHash: Uint8Array, asker: Asker, now: number): void {
     const [swarm, name] = [hexOf(infoHash), showEndpoint(asker.client)]
-    // Clients refresh their routing tables by asking for random info-hashes, which are not worth a
-    // lookup.
+    // The first client of a swarm causes no lookup, because clients refresh their routing tables by
+    // asking for random info-hashes.
     const isShared = this.#askers.peek(swarm) !== undefined
     const askers = this.#askers.getOrInsertComputed(
       swarm,

@@ -23,7 +23,8 @@ export interface IdStore {
 }
 
 /**
- * The id of the last start, or a new one. At a public address, the id has to belong to the address.
+ * The id of the last start, or a new one. At a public address, the id has to be derived from that
+ * address (BEP 42).
  */
 export function idAt(ip: string, store: IdStore): Buffer {
   const isPublic = isUnicast(ip) && !isLocal(ip)

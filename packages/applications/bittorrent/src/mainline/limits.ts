@@ -96,7 +96,8 @@ export const FOLLOW_UPS = {
   clients: 50
 } as const
 
-// ── rate limits: requests per second from one address, and from all; `burst` seconds' worth may co
+// ── rate limits ──
+// Requests per second from one address, and from all. `burst` seconds' worth may come at once.
 
 /** `start` admits a seedbox with 5,000 torrents. */
 export const ANNOUNCEMENTS = { address: 20, all: 20_000, burst: 10, start: 5_000 } as const

@@ -2,14 +2,15 @@
 // our routing table that are nearest to the queried id. They are IPv4 or IPv6 nodes as the client
 // requests, or else those of the client's own address family (BEP 32).
 //
-// With proximity, an answer has gateways only. Clients are DHT nodes too. If they were named, they
-// would soon announce themselves to each other instead of the gateways, and offer each other random
-// peers. But a gateway that has joined the rest of Mainline must lead its clients there. It then
-// holds other nodes back only from a joining client, whose first lookup of a swarm so begins at the
-// gateways.
+// If peers are chosen by proximity (proximity.ts), an answer names only gateways. Clients are DHT
+// nodes too. If answers named them, they would soon announce themselves to each other instead of to
+// the gateways, and offer each other random peers. An answer also names only gateways while a
+// tracker object decides for each client, because other clients would give away the peers that the
+// object hides.
 //
-// The same holds while a tracker object decides for each client, unless the gateway has joined
-// Mainline: other clients would give away what it hides.
+// The exception is a gateway that has joined the rest of Mainline, and so must lead its clients
+// there. It names other nodes too, except to a joining client under proximity. That client's first
+// lookup of a swarm then begins at the gateways.
 
 import type { Bencoded, Query } from '@halley/mainline'
 import {
@@ -106,6 +107,10 @@ export class Nearest {
     return this.#cache.getOrInsertComputed(name, write)
   }
 
+  /**
+   * The nodes for an answer, at most BUCKET_NODES. Nodes that the client cannot reach only fill
+   * free places.
+   */
   #select(table: RoutingTable, target: Uint8Array, family: Family, client: Client): Contact[] {
     const all = this.#gateways.answering(family)
     const isReachable = ({ ip }: Contact) => client.isLocal || !isLocal(ip)
@@ -124,16 +129,16 @@ export class Nearest {
       ]
     }
     if (client.getsOnlyGateways) {
-      // Transmission announces nothing while it knows few nodes. It always gets the same ones, so
-      // that few clients hear of each other.
+      // Transmission announces nothing while it knows few nodes, so it gets other nodes too. These
+      // are always the nodes near our own id, so that few clients hear of each other.
       const others = client.isTransmission ? nodesNear(table.self) : []
       return [...gateways, ...others].slice(0, BUCKET_NODES)
     }
     const others = nodesNear(target)
     const named = gateways.slice(0, Math.max(NAMED_GATEWAYS, BUCKET_NODES - others.length))
     const added = others.slice(0, BUCKET_NODES - named.length)
-    // A shortened answer has only the first nodes, which must not be those that have chosen their
-    // ids (BEP 42).
+    // A shortened answer (proofs.ts) keeps only the first nodes. So nodes that are unreachable, or
+    // whose ids are not derived from their addresses (BEP 42), come last.
     const comesFirst = (node: KnownNode) => node.isSecure && isReachable(node)
     const first = sortByDistance([...named, ...added.filter(comesFirst)], target)
     return [...first, ...added.filter((node) => !comesFirst(node))]

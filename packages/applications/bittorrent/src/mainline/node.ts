@@ -51,8 +51,8 @@ export interface NodeOptions {
   readonly answers: Answers
   readonly counts: BittorrentCounts
   /**
-   * Admits lookups. Announcements bypass it, because their lookups have been paid for. Default: all
-   * are admitted.
+   * Admits lookups (`get_peers`) under load. Announcements bypass it, because the lookups before
+   * them have already cost their work. Default: all are admitted.
    */
   readonly intake?: Intake | undefined
   send(packet: Uint8Array, to: Endpoint): void
@@ -172,8 +172,8 @@ export class MainlineNode {
   }
 
   /**
-   * Even a refusal costs a third of a lookup and its announcement, so most of a flood is dropped
-   * unparsed.
+   * Whether to drop a lookup without parsing it. An overloaded gateway does that with most of a
+   * flood, because even a refusal costs a third as much as a lookup and its announcement.
    */
   #ignores(packet: Uint8Array, { ip }: Requester, now: number): boolean {
     if (!this.#intake.isBehind || !this.#intake.isFull([holderOf(ip)])) return false
@@ -291,7 +291,7 @@ export class MainlineNode {
 
   /**
    * Sends a query, and tells the routing table the result.
-   * @param id that of the node in the table; undefined if the table has none there
+   * @param id the id that the routing table has for this address; undefined if it has none
    */
   #ask(
     method: string,
@@ -312,6 +312,10 @@ export class MainlineNode {
     })
   }
 
+  /**
+   * A response says at which address its sender sees this node. Once enough nodes agree on an
+   * address, this node takes an id that is derived from it (BEP 42).
+   */
   #learnOwnAddress({ ip }: Response, from: Endpoint): void {
     const { family, table, renamed, draw, now } = this.#options
     if (ip?.length !== COMPACT_BYTES[family]) return

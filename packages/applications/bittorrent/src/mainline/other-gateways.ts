@@ -41,6 +41,7 @@ export class OtherGateways {
     return this.listed.filter((contact) => !before.has(nameOf(contact)))
   }
 
+  /** Adds bootstrap nodes, and drops those that turn out to be listed gateways. */
   addBootstrap(nodes: readonly Endpoint[]): void {
     const all = new Map([...this.#bootstrap, ...nodes].map((node) => [showEndpoint(node), node]))
     for (const gateway of this.listed) all.delete(showEndpoint(gateway))

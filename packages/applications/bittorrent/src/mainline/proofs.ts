@@ -93,6 +93,7 @@ export class Proofs {
     }
   }
 
+  /** Queues an answer until its address is proven. Returns false if it cannot wait. */
   #wait(answer: Delivery, now: number): boolean {
     const { ip } = answer.to
     if (this.waiting >= MAX_WAITING || now < (this.#unresponsive.get(ip) ?? 0)) return false

@@ -75,7 +75,8 @@ export class Proximity {
     const now = this.#options.now()
     this.#count -= peers.size
     peers.delete(name)
-    // A node has one peer in a swarm.
+    // The new peer replaces any other peer of the same DHT node. `atAddress` collects the peers at
+    // its address, latest first, so that the spares can be dropped (../address-limit.ts).
     const atAddress = [peer]
     for (const [otherName, other] of peers)
       if (other.node === node || isExpired(other, now)) peers.delete(otherName)

@@ -119,7 +119,10 @@ export function encodeInFull(
   return encodeReply(transaction, { ...rest, ...own, ...others, values: peers }, ip)
 }
 
-/** The number of peers that fit into an answer. @param nodes size of the nodes in the answer */
+/**
+ * The number of peers that fit into an answer.
+ * @param nodes the bytes that the nodes take in the answer
+ */
 export function peersThatFit(nodes: number, family: Family, hasFilters: boolean): number {
   return peersIn(ANSWER_BYTES - FRAME - nodes - (hasFilters ? FILTERS : 0), family)
 }

@@ -1,6 +1,6 @@
 // Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). This is the
-// crawler's `Walker` for Mainline: packages/measuring/lab/src/crawl/walker.ts describes its
-// members.
+// crawler's `Walker` for Mainline: its way of talking to one kind of DHT.
+// packages/measuring/lab/src/crawl/walker.ts describes the members.
 //
 // IPv4 and IPv6 are two networks, with their own ids and tables (BEP 32). A walker stays in one.
 import { randomBytes } from 'node:crypto'
@@ -80,16 +80,16 @@ const TRIES = {
  */
 const PACE = { burst: 20, pauseMs: 400 }
 /**
- * The end of each crawler's id. Some clients ignore the read-only flag, and list the crawlers of
- * earlier runs too.
+ * The last bytes of every crawler's id, by which crawlers are left out of the results. Some clients
+ * ignore the read-only flag, and list the crawlers of earlier runs too.
  */
 const MARK = Buffer.from('HLcrawl')
 /** How the crawler names itself in each packet: HL, and its version. */
 const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
 /**
- * A read-only node cannot prove its address, so a gateway of Halley sends it no more bytes than it
- * has sent (proofs.ts). With this padding, a query is as long as an answer with eight nodes. Only a
- * node whose first answer had fewer gets it.
+ * A read-only node cannot prove its address, so a Halley gateway answers it with no more bytes than
+ * its query had (proofs.ts). With this padding, a query is as long as an answer with eight nodes.
+ * Queries are padded only for a node whose first answer had fewer than eight.
  */
 const PADDING = {
   4: Buffer.alloc(BUCKET_NODES * NODE_BYTES[4]),
@@ -107,7 +107,8 @@ type Answer = Response & { readonly version: Bencoded | undefined }
 
 /**
  * @param addresses HOST:PORT of one node, or of several. The first valid one decides the IP version
- * @param skipped is told of each invalid address, as long as another is valid or known
+ * @param skipped is called with the error of each invalid address. If no address is valid and no
+ *   node is known, the first error is thrown instead
  * @param known IP:PORT of the nodes that earlier crawls have found. They stand in for a start
  *   address whose name no longer resolves
  * @throws MainlineError ADDRESS_INVALID; BittorrentError PORT_IN_USE, LISTEN_FAILED
@@ -154,6 +155,7 @@ export async function walkMainline(
     (error) => process.emitWarning(error as Error)
   )
   const reserve = createPacer()
+  // Sends `find_node` to a node, and repeats it until an answer comes or the tries are used up.
   const ask = async (
     node: string,
     target: Uint8Array,
@@ -264,7 +266,11 @@ export function createPacer(): (node: string, now: number) => number {
   }
 }
 
-/** @param family of the crawl. If it is still open, a name with both kinds of address means IPv4 */
+/**
+ * Resolves a start address.
+ * @param family the IP version of the crawl. If it is undefined, a name with both kinds of address
+ *   resolves to IPv4
+ */
 async function endpointOf(address: string, family: Family | undefined): Promise<Endpoint> {
   const { host, port } = parseEndpoint(address)
   const found = await lookup(host, { family: family ?? 0, order: 'ipv4first' }).catch(

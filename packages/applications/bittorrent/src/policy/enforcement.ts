@@ -1,6 +1,7 @@
-// Enforces a change of the trackers' policy: runs a pass over all swarms, which removes the peers
-// of torrents or keys that are now refused. Changes that come during a pass share the next one, and
-// a pass that fails is repeated.
+// Enforces a change of the trackers' policy, by running a pass over all swarms that removes the
+// peers of torrents or keys that are now refused. ../start.ts has one `Enforcement` for torrents
+// and one for keys. All changes that come during a pass share the next pass, and a pass that fails
+// is repeated.
 import { Serial } from '../shared-map.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 import type { Policy } from './policy.ts'
@@ -18,6 +19,7 @@ export class Enforcement {
     this.#pass = pass
   }
 
+  /** Schedules a pass, unless one is already waiting to start. */
   begin(): void {
     if (this.#isWaiting || this.#isStopped) return
     this.#isWaiting = true

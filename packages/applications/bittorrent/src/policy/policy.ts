@@ -6,9 +6,10 @@
 // tracker must not open to everybody then, so a gateway also saves the policy in its data folder.
 // With that it can start without a quorum, too.
 //
-// The settings, the secret and a deployed tracker object are in one shared map, which also names
-// the current edition of each list. A list loads that edition in `follow`. A watch reports changes
-// only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
+// The settings, the secret of connection ids and a deployed tracker object are in one shared map
+// (../shared-map.ts). The map also names the current edition, or version, of each list, and
+// `SharedList.follow` loads that edition (shared-list.ts). A watch reports changes only after a
+// delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
 import { randomBytes } from 'node:crypto'
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -57,10 +58,11 @@ export class Policy implements Rules {
   readonly #options: PolicyOptions
   readonly #watching = new AbortController()
   readonly #file: string | undefined
+  /** The text of the policy's file, as it was last saved. */
   #saved = '{}'
   /**
-   * Whether the stored policy was read. It is loaded once its lists have arrived too, and only then
-   * are requests served.
+   * `#isRead`: the shared map was read. `#isLoaded`: its lists have arrived too. Requests are
+   * served only then.
    */
   #isRead = false
   #isLoaded = false
@@ -96,8 +98,9 @@ export class Policy implements Rules {
   }
 
   /**
-   * What a request has to wait for, if anything: the policy and, if its key is not valid here, the
-   * keys that other gateways have just made.
+   * The promise that a request has to wait for, or undefined if it can be served at once. A request
+   * waits until the policy is loaded. If its key is not valid here, it also waits for the keys that
+   * other gateways have just created.
    */
   loading(key?: string): Promise<void> | undefined {
     if (!isKey(key)) return this.#loading()
@@ -192,7 +195,8 @@ export class Policy implements Rules {
     this.#save()
     this.#takeSecret()
     if (this.#map.get('secret') === undefined) this.#proposing ??= this.#proposeSecret()
-    // A setting may have been made for a new list, and must not apply to the old one.
+    // The settings change only once all lists are loaded, because a setting may have been made for
+    // a new list, and must not apply to the old one.
     if (lists.every((list) => list.isUpToDate)) {
       this.settings = this.#stored()
       this.#isLoaded = true
@@ -204,6 +208,7 @@ export class Policy implements Rules {
     this.#options.onKeysChange?.()
   }
 
+  /** The settings in the shared map, with defaults for those that are missing. */
   #stored(): Settings {
     const entries = Object.entries(DEFAULT_SETTINGS).map(([name, unset]) => {
       const value = this.#map.get(name)
@@ -211,7 +216,8 @@ export class Policy implements Rules {
     })
     const settings = Object.fromEntries(entries) as Settings
     const varyInterval = this.#map.get('varyInterval') === true
-    // Two operators may have turned both on at the same time.
+    // `private` and `joinDht` exclude each other, but two operators may have turned them on at the
+    // same time. Then `private` wins.
     return {
       ...settings,
       joinDht: settings.joinDht && !settings.private,
@@ -225,6 +231,7 @@ export class Policy implements Rules {
       this.secrets = [secret, ...this.secrets.slice(0, 1)]
   }
 
+  /** Offers this gateway's random secret as the network's secret, when the policy has none yet. */
   async #proposeSecret(): Promise<void> {
     try {
       await this.#map.propose('secret', this.secrets[0] as string)

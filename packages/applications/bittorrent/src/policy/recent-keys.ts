@@ -1,6 +1,7 @@
 // The users' keys (passkeys) that were changed in the last hour, as a table of the ledger
-// (../ledger/ledger.ts). A gateway's watch reports a change of the list of keys only after a delay.
-// But a gateway reads the ledger before it answers, so with this table it never refuses a new key.
+// (../ledger/ledger.ts). policy.ts consults it besides the list of keys, whose changes reach a
+// gateway only after a delay. A gateway reads the ledger before it refuses a key, so with this
+// table it never refuses a new one.
 import type { Ledger } from '../ledger/ledger.ts'
 import { Table } from '../ledger/table.ts'
 import { KEY_BYTES } from './keys.ts'

@@ -1,8 +1,8 @@
-// A gateway's own files of one shared list (shared-list.ts), with which it can start without a
-// quorum. Its node's copies would not do: the node need not hold every shard, and cannot tell a
-// shard that it lacks from one that was never written.
+// Saves the shards of one shared list (shared-list.ts) as files in the gateway's data folder, so
+// that the gateway can start without a quorum. Its node's own copies are not enough: the node need
+// not hold every shard, and cannot tell a shard that it lacks from one that was never written.
 //
-// The file NAME-INDEX has the id of the edition, a line feed, and the shard.
+// The file NAME-INDEX has the id of the list's edition (its version), a line feed, and the shard.
 import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readWhole } from '@halley/clock/files'

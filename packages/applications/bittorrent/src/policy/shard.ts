@@ -69,7 +69,10 @@ export class ShardFormat {
     return shard
   }
 
-  /** @param other anything but a shard is ignored */
+  /**
+   * Merges two versions of a shard. For a name that both have, the later entry wins.
+   * @param other anything but a shard is ignored
+   */
   merge(shard: Buffer, other: unknown): Buffer {
     const { width, nameBytes } = this
     if (!(other instanceof Uint8Array) || other.length % width !== 0 || shard.equals(other))

@@ -2,8 +2,9 @@
 // keys. It is stored as 64 plain values (shard.ts), which each gateway watches and keeps in memory.
 // A change rewrites only its shards, and concurrent changes merge.
 //
-// A list is replaced by writing a new edition under other keys, and then naming it in the policy. A
-// gateway switches when it has all shards, so it never applies half a list.
+// An edition is one version of the whole list, with its own 64 keys. A list is replaced by writing
+// a new edition, and then storing its id in the policy. A gateway switches to the named edition
+// when it has all of its shards, so it never applies half a list.
 import { randomBytes } from 'node:crypto'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { PLAIN_VALUE_BYTES, TRACKER_PREFIX } from '@halley/model'
@@ -125,8 +126,8 @@ export class SharedList {
     // and other requests would time out.
     void inParallel(edition.shards.keys(), (index) =>
       watch(parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
-        // Any later edition was written whole, so a shard that is not found is unreachable, and not
-        // empty.
+        // Every edition but the first was written with all its shards. So a shard that is not found
+        // there is unreachable, and must not be taken as empty.
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
       })
     )
@@ -268,7 +269,8 @@ export class SharedList {
   }
 
   /**
-   * The names of each shard. They are made on demand, because a million views would take 100 MB.
+   * Sorts names into their shards. `names` creates the buffers of one shard on demand, because a
+   * million of them would take 100 MB.
    */
   async #split(names: Buffer): Promise<{ index: number; names(): Buffer[] }[]> {
     const { nameBytes } = this.#format

@@ -1,6 +1,7 @@
-// The swarms that a gateway has in memory (swarm.ts). The cache is bounded by its swarms and by
-// their peers, and drops the least recently used swarm first. Announcements in flight are not
-// affected by that, because they refer to their swarm directly.
+// The cache of the swarms whose peers are stored in objects. keeper.ts answers clients from it, and
+// swarm.ts describes one entry. The cache is limited both in swarms and in peers, and drops the
+// least recently used swarm first. That does not affect announcements in flight, because they hold
+// a reference to their swarm.
 
 import type { Family } from '@halley/mainline'
 import { swarmName } from '../swarms.ts'
@@ -19,7 +20,10 @@ export class SwarmCache {
     this.#prefix = prefix
   }
 
-  /** Empty swarms that no client has asked for are left out, or each torrent would count twice. */
+  /**
+   * The numbers of swarms and peers, for metrics. An empty swarm that is only incidental
+   * (`Swarm.isIncidental`) is left out, or each torrent would count twice.
+   */
   get size(): { readonly swarms: number; readonly peers: number } {
     const swarms = this.#swarms
       .values()

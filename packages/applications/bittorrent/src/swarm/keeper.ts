@@ -9,6 +9,9 @@
 // A peer's announcement is stored in one of two ways. `announce` resolves when its put is durable.
 // `defer` returns at once, and leaves the put for later, so that a busy gateway can still answer in
 // time.
+//
+// A swarm begins as one object, its root, and splits into branches when that is full (swarm.ts). A
+// view is the cached answer of one object.
 
 import { TokenBucket } from '@halley/basics'
 import { steadyMs, wallMs } from '@halley/clock'
@@ -51,8 +54,8 @@ export interface KeeperOptions {
   /** Code of the object that holds a swarm, for swarms that are announced for the first time. */
   readonly code: string
   /**
-   * What the code declares, if it is the operator's. Only the peers that it returns are offered
-   * then.
+   * What the code declares, if it is the operator's tracker object. Clients are then offered only
+   * the peers that this code returns.
    */
   readonly declared?: Pick<TrackerCode, 'perClient' | 'probe'>
   /**
@@ -65,7 +68,8 @@ export interface KeeperOptions {
    */
   readonly peersPerAddress?: number
   /**
-   * Lets a busy gateway skip the gets of unknown and unchanged swarms. Default: it makes them all.
+   * Lets a busy gateway skip the gets of swarms that do not exist or have not changed
+   * (shortcuts.ts). Default: no get is skipped.
    */
   readonly checksumOf?: ChecksumOf
   /** Called with each get and put that fails. */
@@ -224,8 +228,8 @@ export class SwarmKeeper implements Swarms {
   }
 
   /**
-   * Drops the deferred announcements of refused torrents, or they would return when the refusal is
-   * lifted.
+   * Drops the deferred announcements of refused torrents. Otherwise their peers would reappear when
+   * the torrent is admitted again.
    */
   dropRefused(admits: (infoHash: Uint8Array) => boolean): void {
     this.#writes.dropDeferred(({ swarm }) => !admits(swarm.infoHash))
@@ -359,15 +363,15 @@ export class SwarmKeeper implements Swarms {
   }
 
   /**
-   * Whether a get is due, but the node's own copy shows that it would bring no news. That copy may
-   * lag, so a lightly loaded gateway still asks.
+   * Whether to skip a get that is due, because the node's own copy shows that the swarm has not
+   * changed or does not exist. That copy may lag, so only a busy gateway skips gets.
    */
   #skipsGet(swarm: Swarm | undefined, infoHash: Uint8Array, family: Family): boolean {
     if (this.#checksumOf === undefined) return false
     const now = this.#now()
     if (swarm !== undefined) {
       const isDue = now - swarm.root.viewedAt > VIEW_MS && swarm.refreshing === undefined
-      // Each get of a large swarm returns other peers.
+      // The get of a large swarm is never skipped, because each one returns other peers.
       if (!isDue || swarm.cached >= VIEW_PEERS || swarm.root.branches.length > 0) return false
     }
     if (this.#getAllowance.take(now)) return false
@@ -380,8 +384,8 @@ export class SwarmKeeper implements Swarms {
   }
 
   /**
-   * Asks the root on behalf of one client, and one random branch of each level if the swarm has
-   * split.
+   * Finds peers with a tracker object that chooses for each client. It asks the root object, and
+   * one random branch of each level if the swarm has split.
    */
   async #askFor(swarm: Swarm, requester: Endpoint, want: PeerQuery): Promise<SwarmPeer[]> {
     const payload = { most: want.max, client: { ...clientOf(requester, want) } }

@@ -26,17 +26,23 @@ export const MAX_PENDING = 50_000
 export const OUTAGE_MS = 1_000
 
 /**
- * Announcements that are put at once, and likewise gets that are not spared: ten a second, or a few
- * percent of a core, and bursts of 200.
+ * The rate up to which a gateway counts as calm: ten a second, or a few percent of a core, and
+ * bursts of 200. Beyond it, the puts of announcements are deferred (write-behind.ts), and gets of
+ * unchanged swarms are skipped (shortcuts.ts). Puts and gets are counted separately.
  */
 export const CALM_RATE = { size: 200, gain: 1, everyMs: 100 } as const
 /** The deferred part of the queue (writes.ts). */
 export const DEFERRED = {
-  /** Five minutes of puts at CALM_RATE. */
+  /** The most swarms with deferred puts: five minutes of puts at CALM_RATE. */
   swarms: 3_000,
-  /** All may be of one swarm, and then have to fit among the pending ones. */
+  /**
+   * The most deferred peers. All may belong to one swarm, and then have to fit into MAX_PENDING.
+   */
   peers: MAX_PENDING / 2,
-  /** A peer stays in the ledger for this long after its put, until no view lacks it. */
+  /**
+   * After its deferred put, a peer stays in the ledger's table for this long, until every view has
+   * it.
+   */
   overlapMs: 6_000
 } as const
 

@@ -41,7 +41,7 @@ export class ObjectPuts {
     const writes = [...batch.peers.values()]
     try {
       await whileBusy(() => this.#send(object, batch))
-      // Only the DHT's announcements are retried in an outage.
+      // Only the DHT's announcements have `retryUntil`, because only they are retried in an outage.
       const isFromDht = writes.some(({ retryUntil }) => retryUntil !== undefined)
       object.swarm.isPublic ||= isFromDht
       batch.done.resolve()

@@ -72,8 +72,8 @@ export class ObjectReads {
   }
 
   /**
-   * Like `refresh`, but not satisfied with a read that began before the swarm's last newcomer was
-   * stored.
+   * Like `refresh`, but if a peer has just joined here (`hasNewcomer`), it waits for a read that
+   * began after that peer was stored.
    */
   catchUp(swarm: Swarm, ip: string): Promise<void> {
     if (!swarm.hasNewcomer) return swarm.catchingUp ?? this.refresh(swarm, ip)
@@ -134,9 +134,10 @@ export class ObjectReads {
     }
   }
 
+  /** In an outage, caches the peers in the node's own copy of the object. */
   async #readOwnCopy(object: SwarmObject): Promise<void> {
-    // Such a get has no payload, which some objects need. The caller reports the outage in any
-    // case.
+    // A get of the own copy has no payload, so it fails for objects that need one. That failure is
+    // ignored, because the caller reports the outage in any case.
     const read = await ownCopy(this.#parts.node, object.key).catch(() => undefined)
     if (read !== undefined)
       this.#parts.update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
@@ -149,8 +150,9 @@ export class ObjectReads {
   }
 
   /**
-   * The views of all objects of a swarm that is not in the cache. An object that refuses has no
-   * peers: anybody may have put it there. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   * Reads all objects of a swarm without using the cache. An object that refuses the get counts as
+   * empty, because anybody may have put another object under its key.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   async uncached(swarm: Swarm, peers: 'some' | 'all'): Promise<View[]> {
     const views: View[] = []

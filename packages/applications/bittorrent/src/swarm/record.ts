@@ -27,6 +27,7 @@ export interface View {
   readonly branches: number
 }
 
+/** The view of an object that does not exist, or has not been read. */
 export const NOTHING: View = {
   seeds: [],
   leechers: [],
@@ -38,7 +39,7 @@ export const NOTHING: View = {
 const FIXED_BYTES = 12
 /** Unit of the times in records, in milliseconds. Times have 16 bits. */
 const UNIT_MS = 4_000
-/** Flags in the kind of a record. */
+/** Flags in the byte of a record that is called its kind. */
 const SEED = 1
 const HAS_COORDINATES = 2
 const MARKS = { completed: 4, seedUnknown: 8 } as const
@@ -90,8 +91,8 @@ export function recordOf(
  *   completed     it has completed its download; the object counts that once
  *   seedUnknown   it did not say whether it is a seed; the object keeps what it knew before
  *
- * The code of a stored object may read any mark as HAS_COORDINATES. So a record without coordinates
- * gets the distance that objects assume for such peers.
+ * Objects that were stored with older code may read any mark as HAS_COORDINATES. So a record
+ * without coordinates also gets the height FAR_MS, the distance that objects assume for such peers.
  */
 export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
   const kind = record.length - KIND
@@ -100,7 +101,7 @@ export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
 }
 
 /**
- * A record that does not say whether its peer is a seed takes that from the record that it
+ * If `record` does not say whether its peer is a seed, copies that from the record that it
  * replaces.
  */
 export function inheritSeed(record: Uint8Array, replaced: Uint8Array): void {

@@ -1,12 +1,14 @@
 // Lets a gateway see in its node's own copy whether the object of a swarm has changed, which saves
-// a get. Whether the copy can tell depends on the node's role and on the size of its network.
+// a get (keeper.ts). The copy can tell only if the node receives the writes of its keys. A missing
+// copy tells something only in a network so small that the node stores every key.
 import { steadyMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import type { CopyChecksums } from 'halley/copy-checksums'
 import { VIEW_MS } from './limits.ts'
 
 /**
- * Changes with the object. Null if the object does not exist, and undefined if only a get can tell.
+ * Returns a checksum that changes with the object: null if the object does not exist, and undefined
+ * if only a get can tell.
  */
 export type ChecksumOf = (key: string) => number | null | undefined
 
@@ -22,6 +24,7 @@ export function checksumsOf(node: HalleyNode & Partial<CopyChecksums>): Checksum
   }
 }
 
+/** What the node's role and network allow. `checksumsOf` caches it for VIEW_MS. */
 function factsOf(node: HalleyNode) {
   const { quorum, role, copies } = node.status()
   return {

@@ -19,14 +19,16 @@ export class SwarmObject {
   readonly key: string
   readonly swarm: Swarm
   readonly level: number
+  /** The announcements that wait for a put to this object (writes.ts). */
   readonly outbox = new Outbox()
   view: View = NOTHING
   /** When the view, which is the object's last answer, was read. */
   viewedAt = Number.NEGATIVE_INFINITY
-  /** That of the node's own copy when the view was read (shortcuts.ts). */
+  /** The checksum of the node's own copy when the view was read (shortcuts.ts). */
   checksum: number | null | undefined = null
   /** When the last read began. */
   askedAt = Number.NEGATIVE_INFINITY
+  /** Set if the last read has failed. */
   failed: { readonly at: number; readonly error: unknown } | undefined
   reading: Promise<void> | undefined
   branches: SwarmObject[] = []
@@ -46,20 +48,24 @@ export class Swarm {
   readonly root: SwarmObject
   usedAt = 0
   /**
-   * Whether a peer was announced through the DHT. Indexers collect samples, so these must not show
-   * other swarms.
+   * Whether a peer was announced through the DHT. Only such swarms occur in samples (BEP 51), which
+   * indexers collect, because any other may be of a private torrent.
    */
   isPublic = false
   /** The part of `cached` that cache.ts has added to its total of cached peers. */
   counted = 0
   /**
-   * It is cached only because a tracker has looked for peers for a client of the other IP version.
+   * Whether the swarm is cached only because a tracker has looked for peers for a client of the
+   * other IP version.
    */
   isIncidental = false
   refreshing: Promise<void> | undefined
-  /** Whether the objects have to be asked if they offer a peer that has joined here. */
+  /**
+   * Whether a peer has joined here that the operator's tracker object has not yet been seen to
+   * offer. The next client then waits for a refresh.
+   */
   hasNewcomer = false
-  /** The refresh that asks them. */
+  /** The refresh in progress that began because of `hasNewcomer`. */
   catchingUp: Promise<void> | undefined
   /** The sum of the counts in the views of all objects. */
   counts: SwarmCounts = NOTHING.counts
@@ -147,8 +153,9 @@ export class Swarm {
   }
 
   /**
-   * Records that a peer joined, without offering it. Clients of a large swarm can do without it
-   * until the next refresh.
+   * Records that a peer has joined a swarm with the operator's code, which alone decides whether
+   * the peer is offered. A small swarm is read again before its next client is answered. The
+   * clients of a large swarm can do without the peer until the next refresh.
    */
   proposed(peer: KnownPeer): void {
     this.#recent.delete(peer.name)
@@ -169,8 +176,9 @@ export class Swarm {
     const take = (peer: KnownPeer, upTo: number) => {
       if (picked.length < upTo && isUseful(peer) && !this.#recent.has(peer.name)) picked.push(peer)
     }
-    // The last quarter of the list comes first, from a random place on, because the object drew it
-    // from all its peers. The rest are neighbours.
+    // Takes peers from a list, apart from the first `from`. The list's last quarter is taken first,
+    // from a random place on, because the object drew that quarter from all its peers. The rest of
+    // the list are near peers.
     const takeRandom = (peers: readonly KnownPeer[], from: number) => {
       const left = peers.length - from
       const drawn = Math.min(left, Math.ceil(peers.length / 4))

@@ -1,12 +1,17 @@
-// Gives deployed code to the objects of existing swarms. Each gets it with its next request, so
-// nobody has to list the swarms. Without a secret only a swarm's creator may deploy to it, so the
-// swarm keeps its code until that gateway serves it.
+// Upgrades the objects of existing swarms to a newly deployed tracker object. It wraps the node for
+// keeper.ts: each get and update is pinned to the hash of the new code, and after a mismatch the
+// code is deployed and the request repeated. So nobody has to list the swarms.
+//
+// In a network without a secret, only the creator of an object may deploy to it. There a swarm
+// keeps its old code until the gateway that created it serves it.
 import { hash } from 'node:crypto'
 import type { HalleyNode } from 'halley'
 import { hasCode } from '../errors.ts'
 import type { KeeperNode } from './keeper.ts'
 
-/** @param report is told about an object that has kept its code, and continues with that */
+/**
+ * @param report is called when an object could not be upgraded, and so continues with its old code
+ */
 export function upgrading(
   node: HalleyNode,
   code: string,

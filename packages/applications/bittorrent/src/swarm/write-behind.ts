@@ -1,10 +1,12 @@
-// Spares a busy gateway most puts to the objects of the DHT's swarms. A put for each announcement
-// would limit a network to some hundreds a second.
+// A write-behind cache for the DHT's announcements, in front of the objects that store its swarms
+// (keeper.ts). A put for each announcement would limit a network to some hundred announcements a
+// second.
 //
-// Beyond CALM_RATE, announcements go into a table of the ledger, where all gateways offer them.
-// Their puts are deferred (writes.ts), so that each swarm gets its announcements with one put. If
-// the queue is full, a peer just stays in the table until it expires. If the table is full too, new
-// peers beyond CALM_RATE are refused.
+// Up to CALM_RATE, an announcement is put at once. Beyond that, it goes into a table of the ledger
+// (../ledger/ledger.ts), from which all gateways offer the peer. Its put is deferred (writes.ts),
+// so that one put carries all announcements of a swarm. If the queue of deferred puts is full, the
+// peer just stays in the table until it expires. If the table is full too, new peers beyond
+// CALM_RATE are refused.
 
 import { TokenBucket } from '@halley/basics'
 import { type Endpoint, type Family, showEndpoint } from '@halley/mainline'
@@ -39,8 +41,9 @@ export class WriteBehind implements Swarms {
   readonly #parts: WriteBehindParts
   readonly #budget = new TokenBucket(CALM_RATE)
   /**
-   * Whether the keeper's queue is due to load or to an outage. It also holds the retries of puts
-   * that were merely slow.
+   * Whether announcements are being deferred, because of load or an outage. The keeper's
+   * `hasDeferred` cannot tell that by itself, because its queue also holds the retries of puts that
+   * were merely slow.
    */
   #isDeferring = false
 
@@ -60,8 +63,9 @@ export class WriteBehind implements Swarms {
     if (!putsAtOnce) return this.#defer(infoHash, peer, what)
     const put = keeper.announce(infoHash, peer, what)
     try {
-      // Other gateways learn of a deferred peer seconds later. So a calm gateway waits even for a
-      // slow put: its answer means that all find the peer.
+      // A slow put is given up for a deferred one only if the gateway is deferring anyway. Other
+      // gateways learn of a deferred peer seconds later, whereas the answer after a put means that
+      // all of them find the peer.
       await within(OVERLOADED_WAIT_MS, Promise.allSettled([put])).catch(() => {
         if (this.#isDeferring) throw OVERLOADED
       })
@@ -79,8 +83,9 @@ export class WriteBehind implements Swarms {
     this.#isDeferring = true
     table.announceBehind(infoHash, peer, what)
     if (!keeper.canDefer(infoHash, peer)) return
-    // The packet's buffer must not stay in memory. After a failure or a stop, the peer stays in the
-    // ledger until it expires.
+    // The info-hash is copied, so that the packet's buffer does not stay in memory. After a
+    // successful put, the peer soon expires from the table. After a failure or a stop, it stays
+    // there for its whole lifetime.
     const hash = Uint8Array.from(infoHash)
     const onPut = (error?: unknown) =>
       error === undefined ? table.expireBehind(hash, peer, DEFERRED.overlapMs) : onFailure(error)
@@ -121,8 +126,9 @@ export class WriteBehind implements Swarms {
 }
 
 /**
- * Latest first. A deferred peer replaces its stored record only if it has become a seed, because
- * many clients do not say that they still are one.
+ * Combines deferred and stored peers, with the deferred ones first. The stored peers keep at least
+ * half of the `max` places. A deferred peer replaces its stored record only if it is a seed,
+ * because many clients do not repeat that they are seeds.
  */
 function union(
   deferred: readonly SwarmPeer[],

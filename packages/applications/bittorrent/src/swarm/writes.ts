@@ -32,13 +32,13 @@ export interface Write {
   readonly record: Uint8Array | undefined
   readonly hasCompleted?: boolean
   /**
-   * Until when it is repeated in an outage. Set for the DHT, which cannot ask a client to come back
-   * soon.
+   * Until when the write is retried in an outage. It is set for the DHT, which cannot ask a client
+   * to come back soon.
    */
   readonly retryUntil?: number | undefined
   /**
-   * Defers the write, and is called after each put of it. A peer's later write replaces this too,
-   * so repeated announcements take no memory.
+   * If this is set, the write is deferred, and this is called after each put of it. A later write
+   * of the same peer replaces the callback too, so repeated announcements take no more memory.
    */
   readonly onPut?: ((error?: unknown) => void) | undefined
 }
@@ -49,7 +49,7 @@ export interface Batch {
   readonly peers: Map<string, Write>
   /** Resolved once the announcements are durable. */
   readonly done: PromiseWithResolvers<void>
-  /** Since when a client waits for it, if one does. */
+  /** Since when a client has been waiting for the batch; undefined if no client waits. */
   awaitedSince: number | undefined
 }
 
@@ -155,7 +155,8 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   }
 
   /**
-   * The batches of an object keep their order, so a new one behind a late one would be late too.
+   * Whether a client has waited too long for an object's first batch. A new batch for that object
+   * is then refused: batches keep their order, so it would be late too.
    */
   #isLate(batch: Batch | undefined): boolean {
     return batch?.awaitedSince !== undefined && this.#load.now() - batch.awaitedSince > 2 * FRESH_MS
@@ -166,11 +167,13 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     this.#turnTimer ??= setTimeout(() => this.#nextTurn(), this.#turnMs).unref()
   }
 
+  /** Ends the deferral of the object that has waited longest. */
   #nextTurn(): void {
     const [to, next] = this.#deferred
     this.#turnTimer = undefined
     if (to === undefined) return
-    // A put costs as much as fifty answers, and the table offers these peers meanwhile.
+    // A gateway under load skips the turn. A put costs as much as fifty answers, and the ledger's
+    // table offers these peers meanwhile (write-behind.ts).
     if (this.#load.isBehind || this.#load.isOverloaded) return this.#defer(to)
     this.#deferred.delete(to)
     this.#schedule(to)
@@ -212,6 +215,10 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     this.#schedule(to)
   }
 
+  /**
+   * Defers the writes of a failed batch again, unless they have expired or a later write of the
+   * peer has replaced them.
+   */
   #retry(to: To, { peers }: Batch): void {
     if (this.#isStopped) return
     const { batches } = to.outbox
@@ -231,8 +238,8 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
 }
 
 /**
- * Whether a put has failed because of the network or a lack of CPU. An object that is over its
- * budget gets no retries, which would keep it so.
+ * Whether a put has failed because of the network or a lack of CPU, and so is retried. A put to an
+ * object that is over its budget is not, because retries would keep the object over it.
  */
 function isTransient(error: unknown): boolean {
   if (!isOutage(error)) return false

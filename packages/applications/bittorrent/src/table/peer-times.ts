@@ -1,6 +1,7 @@
 // The round-trip times between gateways and peers, as a table of the ledger (../ledger/ledger.ts).
-// So they outlast a restart, and a gateway can estimate its distance to a peer that has announced
-// itself elsewhere.
+// swarm-table.ts records them, and gives them to choosers with the peers. Because the ledger
+// replicates them, they outlast a restart, and a gateway can estimate its distance to a peer that
+// has announced itself at another gateway.
 import type { Ledger } from '../ledger/ledger.ts'
 import { copy } from '../ledger/rows.ts'
 import { Table } from '../ledger/table.ts'
@@ -46,7 +47,10 @@ export class PeerTimes extends Table {
     return toGateway === undefined || fromThere === undefined ? undefined : toGateway + fromThere
   }
 
-  /** Leaves the key in the draft. */
+  /**
+   * The time that this gateway or another has measured to the peer in a row of `peers`. As a side
+   * effect, the record's key stays in `draft`.
+   */
   #find(peers: Buffer, row: number, gateway: number): number | undefined {
     copy(peers, row + PEER.kind, this.draft, 0, TIME.gateway)
     this.draft.writeUInt32BE(gateway, TIME.gateway)

@@ -83,8 +83,8 @@ const PUBLIC = SEEDS + 2
 const COMPLETED = SEEDS + 3
 
 /**
- * Offsets in a row that finds the peer of an address in a list. Its key is the list and the
- * address.
+ * Offsets in a row of `Peers.#places`, which finds the one peer that an address has in a list. Its
+ * key is the list and the address.
  */
 const PLACE = { address: 4, peer: 12 } as const
 
@@ -134,7 +134,10 @@ export class SwarmIndex extends Rows {
     return this.#first(count, (a, b) => compare(a, bytes, b), isWanted)
   }
 
-  /** One pass, which holds at most twice `count` swarms. */
+  /**
+   * The info-hashes of the first `count` swarms in the order of `compare`. It takes one pass, and
+   * holds at most twice `count` swarms.
+   */
   #first(
     count: number,
     compare: (a: number, b: number) => number,
@@ -260,6 +263,10 @@ export class Peers extends Table {
     swarms.countPeer(swarm, flags, sign)
   }
 
+  /**
+   * Links or unlinks a peer that has an address. A new peer moves the address's earlier peer from
+   * `list` to `spares`.
+   */
   #changeAtAddress(list: number, spares: number, row: number, sign: 1 | -1): void {
     const places = this.#places
     const key = this.#placeKey
@@ -283,6 +290,7 @@ export class Peers extends Table {
     this.#change(list, row, 1)
   }
 
+  /** Links a peer into a list (1), or unlinks it (-1). */
   #change(list: number, row: number, sign: 1 | -1): void {
     const { words } = this
     const swarms = this.#swarms

@@ -1,13 +1,15 @@
-// Counts for how long each user of a private tracker seeds each torrent, and how often they
-// complete it. The two counts are the totals of a session (sessions.ts) that is named by the user's
-// key and the torrent. So two clients that seed at the same time, or one with two addresses, earn
-// each second once. The session's first total is the second up to which time was credited, and its
-// other total counts downloads.
+// Counts for how long each user of a private tracker seeds each torrent, and how often the user
+// completes it. traffic.ts calls this for each report.
 //
-// A session is a step of two totals, `from` one report `to` the next. `raise` credits that increase
-// to the user, whereas `write` only stores a session. The same table also stores each client's last
-// report as a session. There the first total is the report's time in milliseconds, and `at` holds
-// the flags SEEDS and HAS_COMPLETED.
+// It uses a table of sessions (sessions.ts). A session is a step of two totals, `from` one report
+// `to` the next. `raise` stores a session and credits its increase to the user, whereas `write`
+// only stores it. The table holds two kinds of session here:
+//
+// - One for each user's key and torrent. Its first total is the second up to which seeding time was
+//   credited, and its second total counts completed downloads. So two clients that seed at the same
+//   time, or one client with two addresses, earn each second only once.
+// - One for each client, with its last report. Its first total is the time of that report in
+//   milliseconds, and its `at` holds the flags SEEDS and HAS_COMPLETED.
 import type { Report } from '../swarms.ts'
 import { increaseOf, isZero, NOTHING, Sessions, type Totals } from './sessions.ts'
 
@@ -16,7 +18,7 @@ const HAS_COMPLETED = 2
 
 /**
  * Call this only within `Ledger.commit`.
- * @param now the ledger's
+ * @param now the ledger's time, in milliseconds since 1970
  * @returns the seconds and the completed downloads that the report adds
  */
 export function creditSeeding(sessions: Sessions, report: Report, now: number): Totals {

@@ -196,6 +196,9 @@ export class Sessions extends Table {
     )
   }
 
+  /**
+   * If this gateway has credited a part of another gateway's increase too, takes that part back.
+   */
   #takeBack(name: string, theirs: Session): void {
     const ours = this.#credited.peek(name)
     const twice = ours === undefined ? NOTHING : this.#overlapOf(ours, theirs)

@@ -1,6 +1,7 @@
-// A store of swarms. The trackers have one, and the DHT another for its deferred announcements. A
-// swarm is the set of peers of one torrent; a peer is a seed if it has the whole download, and a
-// leecher otherwise. This class records announcements, and picks the peers for each answer.
+// A store of swarms in memory. The trackers have one, and the DHT has another for its deferred
+// announcements (../swarm/write-behind.ts). A swarm is the set of peers of one torrent. A peer is a
+// seed if it has the whole download, and a leecher otherwise. This class records announcements, and
+// picks the peers for each answer.
 //
 // Every gateway has all swarms in memory, in tables that the ledger replicates
 // (../ledger/ledger.ts); peers.ts draws their layout. A swarm or a peer is named by its row in a
@@ -66,9 +67,9 @@ export interface ListedPeer extends Partial<Endpoint> {
 }
 
 /**
- * The types that mark each store's records in the logs, and the peers that it holds for the whole
- * network. Those include peers that have left and not yet expired, and take 116 bytes each. Most
- * peers of the DHT are alone in their swarm, which takes 124 more.
+ * For each store, the types that mark its records in the logs, and the most peers that it holds for
+ * the whole network. That number includes peers that have left and not yet expired. A peer takes
+ * 116 bytes. Most peers of the DHT are alone in their swarm, which takes 124 more.
  */
 const STORES = {
   trackers: {
@@ -86,8 +87,9 @@ const STORES = {
  */
 const MAX_COMPLETION_COUNTS = 4_000_000
 /**
- * A client repeats its report of a completed download at each of its addresses, within an interval.
- * Each is remembered in 80 bytes.
+ * For how long completed downloads are remembered, and how many, at 80 bytes each. A client repeats
+ * its report of a completed download at each of its addresses, within one interval between
+ * announcements.
  */
 const DOWNLOADS = { seconds: 2 * 3_600, most: 1_000_000 }
 /** Gateways count as equally near up to this round-trip time, in milliseconds. */
@@ -149,7 +151,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
       : this.#ledger.commitSoft(change)
   }
 
-  /** Other gateways guard a browser's peer id, so they must know of it at once. */
+  /**
+   * Makes the round write its log at once after a browser has changed. Other gateways refuse a
+   * second connection with the same peer id (../tracker/web-tracker.ts), so they must know of it.
+   */
   #publishBrowser(): void {
     if (!this.#ledger.isAlone) void this.#ledger.commit()
   }
@@ -169,7 +174,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   }
 
   /**
-   * Announces a browser on its behalf, unless it has reconnected to another gateway.
+   * Renews or removes a browser without a request of its own, unless it has reconnected to another
+   * gateway.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   update(infoHash: Uint8Array, browser: Uint8Array, what: Announcement): Promise<void> {
@@ -325,6 +331,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     else this.#join(infoHash, row, what)
   }
 
+  /**
+   * Removes the peers of a swarm: all if `isEverywhere`, or else those that announced themselves to
+   * this gateway.
+   */
   #end(infoHash: Uint8Array, isEverywhere: boolean): void {
     for (const row of this.#rowsOf(infoHash))
       if (isEverywhere || this.#gatewayOf(row) === this.#ledger.gateway) this.#leave(row)
@@ -350,7 +360,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return this.#peers.find(draft)
   }
 
-  /** @param row as `#find` has just returned it */
+  /**
+   * Adds or renews the peer whose key is in the draft.
+   * @param row as `#find` has just returned it
+   */
   #join(infoHash: Uint8Array, row: number, what: Announcement): void {
     const { event, peerId, isPublic, lifetimeMs = SILENT_MS } = what
     const { draft, bytes } = this.#peers
@@ -405,6 +418,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     }
   }
 
+  /** Replaces a peer's record with a tombstone. */
   #leave(row: number): void {
     const { draft, bytes } = this.#peers
     if (!this.#isPresent(row)) return
@@ -413,7 +427,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#write(row)
   }
 
-  /** Dates the draft so that it wins over the row, even if another gateway's clock is ahead. */
+  /**
+   * Writes the peer in the draft. Its time is later than that of `row`, so that it wins even if
+   * another gateway's clock is ahead.
+   */
   #write(row: number): void {
     const { draft, bytes } = this.#peers
     draft.writeUIntBE(
@@ -443,8 +460,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   }
 
   /**
-   * Peers out of reach are dropped and not replaced, because a search for others could take a whole
-   * list.
+   * Picks peers, and drops those that the client cannot reach, such as private ones for a public
+   * client. They are not replaced, because a search for others could visit a whole list.
    */
   #pickReachable(
     infoHash: Uint8Array,
@@ -490,8 +507,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     // `words[list + 1]` is the length of a list.
     const first = this.index.listOf(swarm, kind, seedsFirst !== false)
     const second = this.index.listOf(swarm, kind, seedsFirst === false)
-    // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet.
-    // Seeds need no seeds.
+    // `share` is the part of the room that is left to the second list. A leecher gets a quarter of
+    // leechers, or the leechers of a well-seeded swarm would never meet. A seed needs no seeds.
     const share = seedsFirst === undefined ? 1 / 2 : seedsFirst ? 1 / 4 : 0
     const others =
       this.index.words[second + 1]! - (this.#isInList(self, seedsFirst === false) ? 1 : 0)
@@ -505,8 +522,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   }
 
   /**
-   * Prefers the peers of near gateways, except for a quarter, so that the swarm does not fall apart
-   * into regions.
+   * Appends up to `count` peers of a list to `rows`. It prefers the peers of near gateways, but a
+   * quarter are random, so that the swarm does not fall apart into regions.
    */
   #take(list: number, count: number, self: number, rows: number[]): void {
     const { distances, farthestMs } = this.#ledger

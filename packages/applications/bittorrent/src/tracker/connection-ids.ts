@@ -1,10 +1,10 @@
 // Makes and checks the connection ids of the UDP tracker (BEP 15). A client first asks for an id,
 // and has to send it with each request. That proves that it receives packets at its address.
 //
-// An id is the time when it was made, and a hash of that time, the address and a secret. So no list
-// of ids is needed, and the age of an id shows how long the client took. The port is not hashed,
-// because a router may give each packet of a client another port. All gateways have the same
-// secret, and keep it, so an id outlasts a restart or a failover.
+// An id consists of the time when it was made, and a hash of that time, the address and a secret.
+// So no list of ids is needed, and the age of an id shows how long the client took. The port is not
+// hashed, because a router may give each packet of a client another port. All gateways share and
+// store the same secret, so an id outlasts a restart or a failover.
 import { hash } from 'node:crypto'
 import type { Endpoint } from '@halley/mainline'
 import { CONNECTION_MS } from './limits.ts'

@@ -93,7 +93,10 @@ export class TrackerCore {
   readonly #options: CoreOptions
   readonly #requestRate: RateLimit
   readonly #inFlight = new Shares(MAX_IN_FLIGHT)
-  /** The last valid key of each address. A scrape by UDP has no room for one (BEP 41). */
+  /**
+   * The last valid key of each address. A scrape by UDP uses it, because its packet has no room for
+   * a key (BEP 41).
+   */
   readonly #keys = new LruMap<string, string>(MAX_KEYED_ADDRESSES)
 
   constructor(options: CoreOptions) {
@@ -110,8 +113,9 @@ export class TrackerCore {
   }
 
   /**
-   * Resolves when the round of the announcement has ended, or as `offerInOutage` does. A client
-   * with port 0 accepts no connections. It gets peers, but is not announced to them.
+   * Stores an announcement, and resolves with the client's peers when the ledger's round has ended.
+   * In an outage it answers as `offerInOutage` does. A client with port 0 accepts no connections.
+   * It gets peers, but is not offered to others.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
   async announce(peer: Endpoint, asked: AnnounceRequest): Promise<Offer> {
@@ -178,6 +182,7 @@ export class TrackerCore {
     return this.enter(ip)
   }
 
+  /** Adds the round-trip time to the client to its request. */
   async #timed(peer: Endpoint, asked: AnnounceRequest): Promise<AnnounceRequest> {
     // A client that the policy refuses must not cause a probe.
     this.check(asked.passkey, asked.infoHash)
@@ -185,16 +190,21 @@ export class TrackerCore {
     return { ...asked, rttMs: await this.#times.of(peer, asked.idAgeMs, mayProbe) }
   }
 
+  /** The usual order: stores the peer, and then finds peers for it. */
   async #storeFirst(peer: Endpoint, asked: AnnounceRequest): Promise<Admission> {
     const outage = await this.#storePeer(peer, asked).then(() => undefined, tolerateOutage)
-    // Looking for peers would add to the load.
+    // An overloaded gateway gives up here, because looking for peers would add to the load.
     if (outage === OVERLOADED) throw outage
     return { offer: await this.#offer(peer, asked), outage }
   }
 
+  /**
+   * The order with a tracker object that may refuse the client: asks the object, which then has the
+   * peer stored.
+   */
   async #askFirst(peer: Endpoint, asked: AnnounceRequest): Promise<Admission> {
-    // The user's bytes count whatever the verdict is. The same round brings the other gateways'
-    // peers.
+    // The user's bytes are credited whatever the object's verdict is. The ledger's round for them
+    // also brings the other gateways' peers.
     const reported = this.store(peer, asked, this.#lifetimeMs(), () => this.swarms.catchUp())
     const earlierOutage = await reported.then(() => undefined, tolerateOutage)
     const { swarms } = this
@@ -216,7 +226,7 @@ export class TrackerCore {
   }
 
   /**
-   * One and a half intervals.
+   * How long a peer stays without another announcement: one and a half intervals.
    * @param chosen a tracker object's interval, which counts if it is the longer one
    */
   #lifetimeMs(chosen = 0): number {
@@ -233,7 +243,10 @@ export class TrackerCore {
     return typeof places === 'number' ? offer(places) : places.then(offer)
   }
 
-  /** The client's own IP version gets the places for which the other one has no usable peer. */
+  /**
+   * Offers peers of both IP versions, at most `ofOther` of the other version. The client's own
+   * version gets all remaining places.
+   */
   async #offerBoth(peer: Endpoint, asked: AnnounceRequest, ofOther: number): Promise<Offer> {
     const { swarms } = this
     const want = queryOf(peer, asked)
@@ -291,18 +304,19 @@ export class TrackerCore {
     const channel = `${holderOf(ip)} ${port}`
     const report = { key, infoHash, peerId, bytes, event, seed, lifetimeMs, isLibtorrent, channel }
     const reported = this.#options.traffic?.report(report)
-    // Within `Ledger.commit`, both promises are the one of the ledger's round, whose failure the
-    // caller handles.
+    // Within `Ledger.commit`, both calls return the same promise: that of the ledger's round, whose
+    // failure the caller handles.
     if (reported === undefined || reported === written) return written
     const both = Promise.all([written, reported])
-    // `announceInRound` does not wait for this. Its commit has failed already if the promises
-    // differ.
+    // `announceInRound` does not wait for this promise, so a rejection must not be left unhandled.
+    // If the two promises differ there, its commit has already failed.
     both.catch(() => {})
     return both
   }
 
   /**
-   * Torrents that the policy refuses have no peers. If all are refused, so is the request.
+   * The counts of these swarms. A torrent that the policy refuses is counted as empty. If the
+   * policy refuses all of them, the request is refused.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
   async scrape(
@@ -330,8 +344,8 @@ export class TrackerCore {
   }
 
   /**
-   * Applies the policy. The key comes first, so that a stranger does not learn which torrents a
-   * private tracker has.
+   * Applies the policy. The key is checked first, so that a stranger does not learn which torrents
+   * a private tracker has.
    * @returns whether the key is valid
    * @throws BittorrentError TRACKER_REFUSED
    */

@@ -27,7 +27,11 @@ export class FullScrape {
     this.#rules = rules
   }
 
-  /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /**
+   * The answer. A large one is reused for a while (FULL_SCRAPE_REUSE), and a small one only while
+   * it is being built.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
   answer(): Promise<AllSwarms> {
     if (this.#answer !== undefined) return this.#answer
     const answer = this.#build()

@@ -40,8 +40,8 @@ export function parseAnnounce(query: string): HttpAnnouncement {
     isSeed: left === undefined ? undefined : left === 0n,
     uploaded: Number(last('uploaded') || undefined),
     downloaded: Number(last('downloaded') || undefined),
-    // Of the clients with libtorrent's peer ids, only libtorrent itself sends this: a script that
-    // borrows an id does not.
+    // libtorrent sends the parameter `corrupt`. A script that only borrows libtorrent's peer id
+    // does not.
     isLibtorrent: parameters.has('corrupt'),
     max: max === undefined ? undefined : Number(max)
   }

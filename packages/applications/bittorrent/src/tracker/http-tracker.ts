@@ -55,7 +55,8 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
     await core.rules.loading(url.passkey)
     if (fullScrape === undefined || !core.rules.settings.fullScrape)
       throw refused('info_hash is missing: this tracker does not list all swarms')
-    // Charges the rate limits, and leaves at once: all clients share the one answer that is built.
+    // This charges the rate limits, and frees the request's place at once, because all clients
+    // share the one answer that is built.
     core.enter(ip, FULL_SCRAPE_COST)()
     core.check(url.passkey)
     const { plain, gzipped } = await fullScrape.answer()
@@ -99,7 +100,10 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
   return server
 }
 
-/** A page cannot see why a handshake has failed, so a refusal waits for the first message. */
+/**
+ * Identifies the client of a WebSocket. If it is refused, the handshake still succeeds, and its
+ * messages get the refusal. A web page cannot see why a handshake has failed.
+ */
 function visitorOf(proxies: Proxies, request: IncomingMessage): Visitor {
   const { passkey } = parseUrl(request.url ?? '')
   try {
@@ -124,7 +128,8 @@ async function announce(
     { ...announcement, passkey, protocol: 'http', usableOf: usable }
   )
   const { counts, otherPeers = NONE } = offer
-  // A tracker object may have chosen these.
+  // The other version's peers are filtered again, because those that a tracker object chooses have
+  // not passed `usableOf`.
   const others = usable(otherPeers)
   const lists = family === 4 ? { 4: offer.peers, 6: others } : { 4: others, 6: offer.peers }
   const compact = {
@@ -154,8 +159,9 @@ function countAt(ip: string, peers: Buffer): number {
 }
 
 /**
- * The peers of the client's other IP version, without the client itself, and without those that
- * would cost it its list (`peerList`).
+ * Filters the peers of the client's other IP version. It drops the client itself. If the client
+ * wants a list with peer ids, it also drops peers without a known id, which would force the compact
+ * form (`peerList`).
  */
 function usableOf(
   core: TrackerCore,
@@ -192,8 +198,9 @@ function peerList(
 }
 
 /**
- * libtorrent ignores `retry in` (BEP 31, in minutes). It waits for the `interval` even of a
- * failure, and for 30 minutes if there is none.
+ * The answer for an error. It has an `interval` too, because libtorrent ignores `retry in` (BEP 31,
+ * in minutes). libtorrent waits for the `interval` even of a failure, and for 30 minutes if there
+ * is none.
  */
 function failureOf(core: TrackerCore, error: unknown): Encodable {
   return {
@@ -203,7 +210,10 @@ function failureOf(core: TrackerCore, error: unknown): Encodable {
   }
 }
 
-/** aria2 returns after `min interval`, so that varies too. */
+/**
+ * The intervals of an answer. `min interval` is varied at random too, because aria2 returns after
+ * that time.
+ */
 function intervals(core: TrackerCore, interval: number) {
   return { interval, 'min interval': Math.min(interval, core.vary(MIN_SECONDS)) }
 }

@@ -13,8 +13,8 @@ export const MIN_LIFETIME_MS = 450_000
 /** Shortest time between two announcements that clients are asked to keep, in seconds. */
 export const MIN_SECONDS = 60
 /**
- * Seconds until a client returns after a failure that the operator has to fix, and at most after a
- * refusal by the policy.
+ * Seconds until a client should return: `fault` after a failure that the operator has to fix, and
+ * at most `policy` after a refusal by the policy.
  */
 export const RETRY_SECONDS = { fault: 300, policy: 1_800 } as const
 
@@ -87,7 +87,7 @@ export const TIMING = {
   /** Probes in flight, and how long each may take. */
   probes: 500,
   probeMs: 500,
-  /** Times that are taken of a new client, unless one is this short. */
+  /** A new client's time is measured up to `samples` times, or until one is at most `shortMs`. */
   samples: 3,
   shortMs: 20
 } as const
@@ -123,7 +123,10 @@ export const WEB = {
    * connection after a minute.
    */
   pingMs: 30_000,
-  /** When another connection wants its peer id, a client has 3 s to answer a ping. */
+  /**
+   * When another connection claims a client's peer id, the client has 3 s to answer a ping:
+   * `probePolls` checks, `pollMs` apart.
+   */
   probePolls: 30,
   pollMs: 100,
   /** An older offer or answer is dropped: WebTorrent gives up on an offer after 50 s. */

@@ -66,7 +66,9 @@ export class ObjectSwarms implements TrackerSwarms {
     return { peers: compactList(peers, want.family), counts }
   }
 
-  /** Each IP version has an object of its own. */
+  /**
+   * Reads both IP versions' objects to see what each can supply, and then applies ../dual-stack.ts.
+   */
   async placesForOther(
     infoHash: Uint8Array,
     requester: Endpoint,
@@ -89,7 +91,7 @@ export class ObjectSwarms implements TrackerSwarms {
     return placesForOther(want.max, want.family, { ...own, hasSeed: own.hasSeed || isSeed }, other)
   }
 
-  /** `offer` reads an object itself if the cache is stale. */
+  /** Does nothing, because `offer` reads an object itself if the cache is stale. */
   async catchUp(): Promise<void> {}
 
   scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]> {

@@ -1,10 +1,11 @@
-// Finds the client of an HTTP request that has passed reverse proxies. Any client can write their
-// headers too, so only the proxies that the operator has listed are believed.
+// Finds the address of the client of an HTTP request that has passed reverse proxies. Any client
+// can write headers such as X-Forwarded-For too, so they are believed only from the proxies that
+// the operator has listed.
 //
-// A tracker that took a proxy for the client would offer the proxy as a peer. So it refuses a
-// request that an unlisted proxy has forwarded, and one whose listed proxy names no client. But a
-// client may have a proxy of its own, so a public address that a listed proxy has seen is always
-// served.
+// A tracker that mistook a proxy for the client would offer the proxy as a peer. So it refuses a
+// request that an unlisted proxy has forwarded, and a request whose listed proxy names no client.
+// There is one exception, because a client may have a proxy of its own: a public address that a
+// listed proxy reports is always served, even if it has forwarded for another.
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { invalidAddress, SCOPES, scopeOf } from '@halley/mainline'
 import {
@@ -58,8 +59,8 @@ export class Proxies {
   }
 
   /**
-   * The last address that can be believed, which may be that of a proxy. It suffices for rate
-   * limits.
+   * The last address that can be believed, which may be that of an unlisted proxy. That is enough
+   * for rate limits.
    * @throws BittorrentError TRACKER_REFUSED if a listed proxy wrote something other than an address
    */
   senderOf({ socket, headers }: Request): string {
@@ -74,6 +75,8 @@ export class Proxies {
     const hidesClient =
       hops.length === 0 && PROXY_HEADERS.some((name) => headers[name] !== undefined)
     let sender = canonicalIp(socket.remoteAddress ?? '::')
+    // Follows the hops back from the socket. At each step, `sender` claims that it forwards for
+    // `named`.
     for (const [at, hop] of (hidesClient ? ['unknown'] : hops.toReversed()).entries()) {
       const address = addressIn(hop)
       const named = address && canonicalIp(address)
@@ -103,8 +106,9 @@ export class Proxies {
   }
 
   /**
-   * A proxy that sets no header, as nginx by default, shows only in a crowd of peers at its
-   * address. They may also be the clients of one machine, so they are served.
+   * Detects a proxy that sets no header, as nginx does by default. Such a proxy shows only as many
+   * peers at one address. Those may also be the clients of one machine, so they are served, with a
+   * warning.
    * @param countNeighbours how many of the offered peers have the client's own address
    * @returns a warning for the client, if that address seems to be a proxy's
    */

@@ -1,9 +1,9 @@
-// Tells the operator that a proxy hides the tracker's clients (proxies.ts), in the log and in
-// health.
+// Warns the operator that a proxy hides the addresses of the tracker's clients (proxies.ts). The
+// warning appears in the log and in the node's health.
 //
-// Any client can pose as a proxy. So there is one warning at a time, which quotes no header and
-// makes no check fail. It ends soon after its cause, and the log gets a line every five minutes at
-// most.
+// Any client can pose as a proxy, and so cause a warning. Therefore there is only one warning at a
+// time, it quotes no header, and it makes no health check fail. It ends soon after its cause, and
+// the log gets a line every five minutes at most.
 import { steadyMs } from '@halley/clock'
 import { throttled } from '../counts.ts'
 
@@ -13,10 +13,11 @@ export interface Warning {
   readonly remedy: string
 }
 
+/** A warning ends after this time, unless its cause is repeated. */
 const LASTS_MS = 5 * 60_000
 /**
- * A proxy that matters sends more than one request in this many. A stranger has to keep up with
- * that.
+ * A warning also ends after this many requests without its cause. A proxy that matters sends more
+ * than one request in this many, and a stranger who wants to keep the warning up has to do so too.
  */
 const LASTS_REQUESTS = 100
 

@@ -1,9 +1,9 @@
 // Measures the round-trip time to the trackers' clients, if the choice of their peers depends on
 // it. The shortest recent time counts, because queues and busy machines only add to it.
 //
-// By UDP, the age of a new connection id is a round trip. HTTP has nothing of the kind, so the
-// gateway may probe: it opens a TCP connection to the announced port, as trackers do to detect
-// NATs, and sends nothing. A refusal takes a round trip too.
+// By UDP, the age of a new connection id (connection-ids.ts) is a round trip. HTTP has nothing of
+// the kind, so the gateway may probe: it opens a TCP connection to the announced port, as trackers
+// do to detect NATs, and sends nothing. A refused connection takes a round trip too.
 import { connect } from 'node:net'
 import { LruMap } from '@halley/basics'
 import { type Endpoint, showEndpoint } from '@halley/mainline'
@@ -21,7 +21,10 @@ export class ClientTimes {
     this.#now = now
   }
 
-  /** @param sampleMs a time that is at least one round trip */
+  /**
+   * The round-trip time to a client, or undefined if it is unknown.
+   * @param sampleMs a time that is at least one round trip
+   */
   async of(
     client: Endpoint,
     sampleMs: number | undefined,
@@ -40,7 +43,10 @@ export class ClientTimes {
     return Number.isFinite(time.ms) ? time.ms : undefined
   }
 
-  /** A long time may be due to a pause of the gateway or the client, and so is measured again. */
+  /**
+   * Probes until it has a short time, enough samples, or no reply. A long time may be due to a
+   * pause of the gateway or the client, and so is measured again.
+   */
   async #shortest(client: Endpoint, sampleMs: number | undefined): Promise<number> {
     const times = sampleMs === undefined ? [] : [sampleMs]
     while (

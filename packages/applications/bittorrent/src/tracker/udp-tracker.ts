@@ -58,7 +58,7 @@ export class UdpTracker {
   readonly #batchLimit = new BatchLimit()
   #waiting: Waiting[] | undefined
 
-  /** @param ledger that of the core's table, with which announcements are served in batches */
+  /** @param ledger the ledger of the core's table. With it, announcements are served in batches */
   constructor(core: TrackerCore, ids: ConnectionIds, ledger?: Ledger, intake = UNWATCHED) {
     this.#intake = intake
     this.#core = core
@@ -108,7 +108,10 @@ export class UdpTracker {
       )
   }
 
-  /** A request outside a batch costs many times as much as its refusal. */
+  /**
+   * Serves a request outside a batch, unless the intake refuses it. Such a request costs many times
+   * as much as a refusal.
+   */
   #takeIn(packet: Buffer, from: Client, answer: () => Promise<Buffer>): void {
     const holders = holdersOf(from.ip, packet.subarray(HEAD_BYTES, HEAD_BYTES + HASH_BYTES))
     if (this.#intake.refuses(holders)) from.send(failed(packet, this.#core.reasonOf(OVERLOADED)))
@@ -133,8 +136,9 @@ export class UdpTracker {
     )
   }
 
-  // The announcements of a round are served in one pass. Under load, promises and a parsed request
-  // for each would outlive garbage collections, and cost more than the work itself.
+  // Queues an announcement for the ledger's next round, which serves all of them in one pass. Only
+  // the packet is kept. Under load, a promise and a parsed request for each would outlive garbage
+  // collections, and cost more than the work itself.
   #wait(ledger: Ledger, packet: Buffer, from: Client): void {
     try {
       const leave = this.#core.admit(from.ip)
@@ -145,6 +149,10 @@ export class UdpTracker {
     }
   }
 
+  /**
+   * Begins a batch, and returns its list for `#wait` to fill. `serve` computes the answers within
+   * the round, and `finish` sends them when the round has ended.
+   */
   #nextRound(ledger: Ledger): Waiting[] {
     const all: Waiting[] = []
     const openedAt = steadyMs()
@@ -189,8 +197,8 @@ export class UdpTracker {
   }
 
   /**
-   * A refusal would cost half as much as an answer. The clients repeat their requests, as after any
-   * lost packet.
+   * Drops the announcements beyond the batch's limit without an answer, because a refusal would
+   * cost half as much as an answer. The clients repeat their requests, as after any lost packet.
    */
   #drop(surplus: readonly Waiting[]): void {
     for (const { leave } of surplus) leave()

@@ -35,7 +35,7 @@ import { type Json, parseJson, parseRequest, type Signal, type WebRequest } from
 export interface Visitor {
   readonly ip: string
   readonly passkey: string | undefined
-  /** The answer to all its requests. */
+  /** If this is set, every request of the client is answered with it. */
   readonly refusal?: BittorrentError
 }
 
@@ -56,8 +56,8 @@ interface Connection extends Visitor {
 }
 
 /**
- * A message between gateways has the time, the place of its receiver, and the text for it. Without
- * a text it asks for a probe.
+ * A message between gateways has the time, the place of the receiving browser, and the text for
+ * that browser. A message without a text (`PROBE`) asks the browser's gateway to ping it.
  */
 const TIME_BYTES = 6
 const PLACE_BYTES = 40
@@ -133,7 +133,7 @@ export class WebTracker {
     }
   }
 
-  /** Tells browsers whose torrents are no longer admitted. */
+  /** Removes the browsers of torrents that the policy no longer admits, and tells them so. */
   recheck(): void {
     for (const [place, connection] of this.#places) {
       const infoHash = place.slice(0, 20)
@@ -248,8 +248,9 @@ export class WebTracker {
     if ((await this.#table.catchUp().catch(tolerateOutage)) !== undefined) return
     if (this.#table.announcedElsewhere(infoHash, peerId) === undefined) return
     await this.#forward(infoHash, peerId, PROBE)
-    // If the holder is alive, its gateway announces it again. If it is dead, it leaves. A gateway
-    // that has crashed does neither.
+    // If the browser that holds the place is alive, its gateway announces it again. If it is dead,
+    // its gateway removes it. A gateway that has crashed does neither, and the claim then succeeds
+    // after the last poll.
     const before = this.#table.announcedElsewhere(infoHash, peerId)
     for (let polls = 0; before !== undefined && polls < 2 * WEB.probePolls; polls++) {
       await setTimeout(WEB.pollMs)
@@ -315,7 +316,9 @@ export class WebTracker {
     return void this.#send(receiver, text)
   }
 
-  /** Sends a text to a browser, if that is at another gateway. */
+  /**
+   * Sends a text to a browser through the ledger, if the browser is connected to another gateway.
+   */
   #forward(infoHash: Buffer, to: Buffer, text: string): Promise<void> {
     return this.#ledger.commit(() => {
       if (this.#table.announcedElsewhere(infoHash, to) === undefined) return
