@@ -16,8 +16,9 @@ export { canonicalIp }
 export const COMPACT_BYTES = { 4: 6, 6: 18 } as const
 
 /**
- * From how far away an address can be reached. A host reaches only addresses whose scope is at
- * least that of its own: the internet no private network, and such a network no loopback.
+ * From how far away an address can be reached. A host can reach only addresses whose scope is at
+ * least as wide as its own. So a host on the internet reaches no private network, and a host in a
+ * private network reaches no other machine's loopback.
  */
 export const SCOPES = { machine: 0, network: 1, internet: 2 } as const
 
@@ -108,7 +109,7 @@ export function readCompactList(bytes: Uint8Array, family: Family): Endpoint[] {
   )
 }
 
-/** `0.0.0.0` and `::` stand for this machine. */
+/** The scope of an address, as a value of `SCOPES`. `0.0.0.0` and `::` stand for this machine. */
 export function scopeOf(ip: string): number {
   if (familyOf(ip) === 6) return scopeAt(ipv6Bytes(ip), 0, 6)
   writeIp(ip, OCTETS, 0)
@@ -164,8 +165,8 @@ export function isUnicast(ip: string): boolean {
 }
 
 /**
- * Whether a node at `ip` is believed when it names an address. It must not lead into a more private
- * network than its own.
+ * Whether the node at `ip` is believed when its answer names another address. That address must not
+ * be more private than the node's own, or a stranger could direct queries into a private network.
  */
 export function mayName(ip: string, named: Endpoint): boolean {
   return named.port > 0 && isUnicast(named.ip) && scopeOf(named.ip) >= scopeOf(ip)

@@ -52,7 +52,10 @@ export interface Mainline extends AsyncDisposable {
 }
 
 const OPTIONS: OptionNames<MainlineOptions> = { bootstrap: true }
-/** The other version of IP gets this long once one has answered, because many machines lack one. */
+/**
+ * Once IPv4 or IPv6 has answered, the other version gets only this much longer, because many
+ * machines lack one of them.
+ */
 const OTHER_FAMILY_MS = 2_000
 
 /** Opens a UDP socket. Nothing is sent before the first call. */
@@ -79,7 +82,11 @@ export async function createMainline(options: MainlineOptions = {}): Promise<Mai
   const socket = await listen('::').catch(() => listen('0.0.0.0'))
   const announced = new Map<string, AbortController>()
 
-  /** Waits for what each client is doing. `act` resolves to whether nodes have answered. */
+  /**
+   * Runs `act` on the IPv4 client and on the IPv6 client, and waits for both. `act` resolves to
+   * whether nodes have answered.
+   * @throws MainlineError MAINLINE_UNREACHABLE if neither got an answer
+   */
   async function inBothFamilies(act: (client: Client) => Promise<boolean>): Promise<void> {
     signal.throwIfAborted()
     const { promise: late, resolve } = Promise.withResolvers<void>()
@@ -128,7 +135,7 @@ export async function createMainline(options: MainlineOptions = {}): Promise<Mai
               onRound,
               signal: until
             })
-            // One that was withdrawn has nothing left to fail at.
+            // `run` resolves when the announcement is withdrawn, which counts as success.
             announcement.run().then(() => resolve(true), reject)
           })
       ).catch((error: unknown) => {

@@ -1,4 +1,5 @@
-// The limits of packets, of the routing table and of searches.
+// The limits of the Mainline DHT's packets, of its routing table (table.ts) and of its searches
+// (search.ts).
 
 // ── packets ──
 

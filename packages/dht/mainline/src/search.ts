@@ -1,10 +1,10 @@
-// An iterative Kademlia lookup in the Mainline DHT. It asks the nearest known
-// nodes for nearer ones, three at a time, until the eight nearest have answered. The number of
-// queries is limited, whatever the nodes answer.
+// An iterative Kademlia lookup in the Mainline DHT, for the gateway's node and the read-only
+// client. It asks the nearest known nodes for nearer ones, three at a time, until the eight nearest
+// have answered. The number of queries is limited, whatever the nodes answer.
 //
-// Nodes whose ids do not belong to their addresses are asked too, because they may store peers. But
-// they cannot end a lookup: it continues until the eight nearest secure nodes have answered as well
-// (BEP 42).
+// A node is secure if its id is derived from its address (BEP 42). Other nodes are asked too,
+// because they may store peers. But they cannot end a lookup: it continues until the eight nearest
+// secure nodes have answered as well.
 import { compareDistance } from '@halley/membership'
 import { COMPACT_BYTES, type Endpoint, type Family, isUnicast, readCompact } from './addresses.ts'
 import { isBytes, NODE_BYTES, type Response } from './krpc.ts'
@@ -28,7 +28,8 @@ export interface SearchOptions {
   /** Whether a node is believed when it names this address. Default: if that can be a node's. */
   readonly mayName?: (ip: string, named: Endpoint) => boolean
   /**
-   * Asks a node for nodes near the target. After `onSlow`, the search goes on as if it were dead.
+   * Asks a node for nodes near the target. Once it has called `onSlow`, the search continues
+   * without waiting for that node.
    */
   ask(
     to: Endpoint,
@@ -60,7 +61,8 @@ export function search({
 
   const add = (contact: Contact) => {
     const isSecure = isIdOf(contact.id, contact.ip)
-    // A node that has copied an id must not hide its owner.
+    // An id may occur once as secure and once as not, so that a node that has copied an id cannot
+    // hide the genuine one.
     const name = `${contact.id.toString('hex')} ${isSecure}`
     if (seen.has(name) || seen.size >= SEEN) return
     seen.add(name)
@@ -101,6 +103,7 @@ export function search({
       candidate.asked = true
       send(candidate, candidate)
     }
+    // Once enough nodes have answered, the search does not wait for slow ones.
     if (inFlight > (answers > BUCKET_NODES ? slow : 0) || over) return
     over = true
     done()

@@ -1,6 +1,7 @@
-// The Kademlia routing table of the Mainline DHT node (BEP 5). It holds many of the nodes near our
-// own id, and fewer the farther away they are. It sends nothing itself: node.ts reports which nodes
-// answered, and asks it which nodes to query. Three rules keep attackers from filling it:
+// The Kademlia routing table of a Mainline DHT node (BEP 5). It holds many of the nodes near our
+// own id, and fewer the farther away they are. It sends nothing itself: its user (client/client.ts,
+// or the gateway's node in @halley/bittorrent) reports which nodes answered, and asks it which
+// nodes to query. Three rules keep attackers from filling it:
 //
 //   1. A node enters the table only by answering a query of ours. A query with a forged address is
 //      not enough.

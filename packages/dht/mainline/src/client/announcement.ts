@@ -1,8 +1,14 @@
-// Keeps an info-hash announced at its nearest nodes, in one version of IP.
+// Keeps an info-hash announced in the Mainline DHT, in one version of IP. ../bittorrent.ts uses it
+// for a program's torrents, and ../meetings/rendezvous.ts for a swarm's topic.
 //
-// A round is a lookup, and an announcement at each keeper that lacks one. The pause between rounds
-// doubles, so a lookup that loss has led astray is soon corrected. In the pauses, a watcher of the
-// hash polls the keepers in turn. Their answers also show when a NAT has changed its address.
+// The keepers are the nodes nearest to the info-hash, which store its announcements. The work is
+// done in rounds: a lookup finds the keepers, and each keeper that lacks the announcement gets it.
+// The pause between rounds starts short and doubles, so a lookup that has missed keepers because of
+// packet loss is soon corrected.
+//
+// With `onPeers`, it also watches the info-hash for new peers: during the pauses it polls one
+// keeper after the other. Their answers also show when a NAT has changed this node's public
+// address.
 import { backoffMs } from '@halley/model/retries'
 import { showEndpoint } from '../addresses.ts'
 import type { Client, Keeper, OnPeers } from './client.ts'
@@ -14,9 +20,12 @@ export interface AnnouncementOptions {
   readonly infoHash: Uint8Array
   /** Default: the port of the client. */
   readonly port?: number
-  /** Makes this a watcher, which gets the peers in each answer. */
+  /**
+   * Called with the peers in each answer. If it is given, the keepers are polled between the
+   * rounds.
+   */
   readonly onPeers?: OnPeers
-  /** Gets the keepers that have the announcement. */
+  /** Called after each round, with the keepers that have the announcement. */
   onRound(keepers: readonly Keeper[]): void
   readonly signal: AbortSignal
 }
@@ -31,9 +40,12 @@ const SILENT_POLLS = 4
 
 export class Announcement {
   readonly #options: AnnouncementOptions
-  /** The next to be polled comes first. */
+  /** The keepers that the last round found. The next to be polled comes first. */
   #keepers: Keeper[] = []
-  /** By the keeper's address. */
+  /**
+   * By a keeper's address: when it got the announcement, and at which address it then saw this
+   * node.
+   */
   #stored = new Map<string, { readonly at: number; readonly as: string | undefined }>()
 
   constructor(options: AnnouncementOptions) {
@@ -57,12 +69,16 @@ export class Announcement {
     }
   }
 
-  /** Resolves to false as soon as a round is needed. */
+  /**
+   * Waits until the next round, and polls the keepers meanwhile if there is an `onPeers`. Resolves
+   * to false if it ends early, because the keepers are silent or this node's address has changed.
+   */
   async #pause(ms: number): Promise<boolean> {
     const { client, clock, infoHash, onPeers, signal } = this.#options
     const endsAt = clock.now() + ms
     let silentPolls = 0
-    // A dead keeper does not delay the next poll.
+    // The polls keep to a fixed schedule, so the wait for a dead keeper does not delay the next
+    // one.
     for (
       let at = clock.now() + POLL_MS;
       onPeers && at < endsAt;
@@ -78,7 +94,8 @@ export class Announcement {
       if (keeper === undefined) continue
       await this.#store(keeper)
       if (seenAs(keeper) === seenAs(before)) continue
-      // Some keepers do not say what they see.
+      // This node's address has changed. The next round announces it again to each keeper that sees
+      // the change, and to those that do not say what address they see.
       for (const [name, { as }] of this.#stored) if (as === undefined) this.#stored.delete(name)
       return false
     }
@@ -86,6 +103,7 @@ export class Announcement {
     return true
   }
 
+  /** Announces to a keeper, unless it has a recent announcement of this node's present address. */
   async #store(keeper: Keeper): Promise<void> {
     const { client, clock, infoHash, port, signal } = this.#options
     const [name, as] = [showEndpoint(keeper), seenAs(keeper)]
@@ -96,6 +114,7 @@ export class Announcement {
   }
 }
 
+/** The address and port at which a keeper sees this node, if it says so. */
 export function seenAs({ sees }: Keeper): string | undefined {
   return sees && showEndpoint(sees)
 }

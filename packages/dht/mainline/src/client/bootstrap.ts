@@ -1,4 +1,5 @@
-// The nodes through which a program enters Mainline.
+// The bootstrap nodes, through which a program enters the Mainline DHT. Their names are resolved
+// when a lookup (client.ts) needs them, and cached.
 import { lookup } from 'node:dns/promises'
 import { canonicalIp, type Endpoint, parseEndpoint } from '../addresses.ts'
 import { invalidAddress, MainlineError } from '../errors.ts'
@@ -28,7 +29,7 @@ export class Bootstrap {
     this.#clock = clock
   }
 
-  /** Omits the names that cannot be resolved. */
+  /** The addresses of the bootstrap nodes. Names that cannot be resolved are omitted. */
   endpoints(): Promise<Endpoint[]> {
     if (this.#clock.now() >= this.#validUntil) this.#resolved = this.#resolve()
     return this.#resolved

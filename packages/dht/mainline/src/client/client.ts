@@ -1,5 +1,6 @@
-// A read-only node of Mainline (BEP 43) in one version of IP: it looks up info-hashes and announces
-// them, but answers nothing, and so stays out of the routing tables of others.
+// A read-only node of the Mainline DHT (BEP 43), in one version of IP. It looks up info-hashes and
+// announces them, for announcement.ts and ../bittorrent.ts. It answers no queries, and so stays out
+// of the routing tables of other nodes.
 import { randomBytes } from 'node:crypto'
 import { compareDistance } from '@halley/membership'
 import {
@@ -49,18 +50,27 @@ export interface Keeper extends Contact {
 export type OnPeers = (peers: readonly Endpoint[], keeper: Endpoint) => void
 
 /**
- * Many nodes of Mainline are dead, so a lookup passes over one that takes several usual round
- * trips.
+ * When a query counts as slow: after three average round trips, but no sooner than `leastMs`. The
+ * lookup then continues with other nodes, because many nodes of Mainline are dead.
  */
 const SLOW = { roundTrips: 3, leastMs: 200 }
 const LOOKUP_QUERIES = 128
 /** Lookups in a row that no node answers, before Mainline counts as unreachable. */
 const TRIES = 3
-/** A longer one would let a node make this client send large packets. */
+/**
+ * The longest token that is accepted. The client sends a token back, so a longer one would let a
+ * node make it send large packets.
+ */
 const TOKEN_BYTES = 64
-/** About the length of `get_peers`, without that of an answer's frame. */
+/**
+ * An answer of at most this size may have been shortened by a Halley gateway. It is about the
+ * length of a `get_peers` query, less the frame of an answer.
+ */
 const SHORTENED_BYTES = 90
-/** Halley's gateways send a read-only node no more than it has sent, until it has announced. */
+/**
+ * Pads a repeated query. Halley's gateways answer a read-only node with no more bytes than its
+ * query had, until the node has announced itself.
+ */
 const PADDING = Buffer.alloc(700)
 
 export class Client {
@@ -70,7 +80,7 @@ export class Client {
   readonly #address = new OwnAddress()
   #id: Buffer = randomBytes(ID_BYTES)
   #knowsAddress = false
-  /** A moving average. */
+  /** The round-trip time of answered queries, as a moving average. */
   #roundTripMs = 200
 
   constructor(options: ClientOptions) {
@@ -101,7 +111,8 @@ export class Client {
         const keeper = this.#read(response, node, onPeers)
         if (keeper !== undefined) keepers.push(keeper)
       })
-    // BEP 42: a node that has chosen its id freely comes last, and an address has only one place.
+    // Nodes whose ids are not derived from their addresses come last (BEP 42), and each public
+    // address counts only once.
     const isInsecure = ({ id, ip }: Keeper): number => Number(!isIdOf(id, ip))
     keepers.sort((a, b) => isInsecure(a) - isInsecure(b) || compareDistance(infoHash, a.id, b.id))
     const places = Map.groupBy(keepers, (one) =>
@@ -116,7 +127,10 @@ export class Client {
     return response && this.#read(response, node, onPeers)
   }
 
-  /** @param port by default that of this client's packets, as a NAT has translated it */
+  /**
+   * Announces an info-hash to a keeper, and resolves to whether it has accepted.
+   * @param port by default the source port of this client's packets, as a NAT has translated it
+   */
   async announce(keeper: Keeper, infoHash: Uint8Array, port?: number): Promise<boolean> {
     const where = port === undefined ? { implied_port: 1, port: keeper.sees?.port || 1 } : { port }
     const args = { info_hash: infoHash, token: keeper.token, ...where }
@@ -129,7 +143,8 @@ export class Client {
     onResponse: (response: Response, node: Endpoint) => void
   ): Promise<void> {
     const { family, bootstrap } = this.#options
-    // The bootstrap nodes serve everybody, so they are spared while the last result is good.
+    // The bootstrap nodes serve everybody, so they are not asked if the last lookup has left enough
+    // nodes.
     const entries = known.length < BUCKET_NODES ? await bootstrap.endpoints() : []
     await new Promise<void>((done) =>
       search({
@@ -150,6 +165,7 @@ export class Client {
     )
   }
 
+  /** Sends `get_peers`, and repeats it with padding if the answer may have been shortened. */
   async #getPeers(
     node: Endpoint,
     infoHash: Uint8Array,
@@ -167,7 +183,7 @@ export class Client {
     if (peers.length > 0) onPeers(peers, { ip, port })
     const token = response.values.get('token')
     if (!isBytes(token) || token.length > TOKEN_BYTES) return undefined
-    // The copies keep no packet alive.
+    // The id and the token are copied, so that they do not keep the whole packet in memory.
     return {
       ip,
       port,
@@ -205,7 +221,9 @@ export class Client {
   }
 
   /**
-   * BEP 42. A node that enforces it refuses the first query, and names the address for the next.
+   * Learns this client's public address from an answer, and takes an id that is derived from it
+   * (BEP 42). The first report is believed at once, because a node that enforces BEP 42 refuses a
+   * query with another id. A later change needs several nodes to agree.
    */
   #learnAddress(message: Response | Refusal, from: Endpoint): void {
     const own = this.#seenIn(message)?.ip

@@ -1,9 +1,11 @@
-// The time that the client and the meetings run on. Tests have their own.
+// The clock and timers of the Mainline client and of ../meetings. They are behind an interface so
+// that tests can replace them.
 import { steadyMs, wallMs } from '@halley/clock'
 
 export interface Clock {
-  /** Monotonic. */
+  /** Milliseconds of the monotonic clock. */
   now(): number
+  /** Milliseconds since 1970. */
   wall(): number
   /** Returns a function that cancels the call. */
   after(ms: number, then: () => void): () => void

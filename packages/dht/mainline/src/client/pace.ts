@@ -1,10 +1,13 @@
-// Holds the queries of one program to the rates that the manual states.
+// Rate limits for the queries that one program sends into the Mainline DHT: one token bucket for
+// all queries, and one for each node. client.ts waits for its turn before each query. The manual
+// states these rates.
 import { LruMap, TokenBucket } from '@halley/basics'
 import type { Clock } from './clock.ts'
 
 const ALL = { size: 50, gain: 20, everyMs: 1_000 }
 /** libtorrent bans an address that sends it 50 packets in ten seconds. */
 const TO_ONE = { size: 10, gain: 2, everyMs: 1_000 }
+/** How many nodes' buckets are remembered. */
 const REMEMBERED = 1_024
 const RETRY_MS = 50
 

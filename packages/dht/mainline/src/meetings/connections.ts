@@ -1,4 +1,10 @@
-// Opens connections on the paths of a topic, and channels on those.
+// Opens encrypted connections to the peers of a topic, over the UDP paths that have been found
+// through their NATs (paths.ts). A swarm then opens channels, which are streams of bytes, on these
+// connections.
+//
+// A connection runs on a stream of UDX, a reliable transport over UDP. The dialler sends `open`
+// with the id of its stream until the peer answers `opened` with its own (packets.ts). `secure`
+// then does the handshake.
 import { randomInt } from 'node:crypto'
 import { untilAborted } from '@halley/clock'
 import type { Channel, ChannelListener } from '@halley/network'
@@ -15,15 +21,19 @@ export interface ConnectionsOptions extends ChannelListener {
   readonly signal: AbortSignal
 }
 
+/** A dial sends `open` at this interval, up to `OPENS` times. */
 const RESEND_MS = 1_000
 const OPENS = 10
-/** A peer that knows the name may still be hostile. */
+/**
+ * The most inbound connections. They are limited because a peer that knows the topic's name may
+ * still be hostile.
+ */
 const INBOUND = { all: 512, fromOnePath: 4 }
 
 export class Connections {
   readonly #options: ConnectionsOptions
   readonly #open = new Set<DirectConnection>()
-  /** By peer. */
+  /** The dials in progress, by peer. */
   readonly #dials = new Map<string, Promise<DirectConnection>>()
   /** The dials that wait for `opened`, by their stream. */
   readonly #awaited = new Map<number, (peerStream: number, path: Path) => void>()
@@ -49,6 +59,10 @@ export class Connections {
     return connection.openChannel()
   }
 
+  /**
+   * Handles `open` and `opened`. The packet's stream ids are the sender's, so they are swapped
+   * here.
+   */
   receive({ kind, stream: peerStream, peerStream: stream }: Packet, path: Path): void {
     if (kind === 'opened') this.#awaited.get(stream)?.(peerStream, path)
     else void this.#accept(peerStream, path)
@@ -82,6 +96,7 @@ export class Connections {
     return connected
   }
 
+  /** Answers `open`. A repeated one gets the same answer, and makes no second connection. */
   async #accept(peerStream: number, path: Path): Promise<void> {
     const from = showEndpoint(path)
     const others = [...this.#inbound].filter((one) => one.from === from)
@@ -92,7 +107,7 @@ export class Connections {
     this.#options.paths.send('opened', path, { stream: inbound.stream, peerStream })
     if (known !== undefined) return
     this.#inbound.add(inbound)
-    // A dialler whose handshake has failed tries again.
+    // A failed handshake is ignored here, because the dialler tries again.
     await Promise.allSettled([
       this.#secure('inbound', inbound.stream, peerStream, path).then(({ closed }) => closed)
     ])
@@ -107,6 +122,7 @@ export class Connections {
   ): Promise<DirectConnection> {
     const { secure, onChannel, onChange, signal } = this.#options
     const to = { host: path.ip, port: path.port }
+    // The attempt counts as a failure until the handshake has succeeded.
     path.failures++
     const connection = await secure({
       direction,

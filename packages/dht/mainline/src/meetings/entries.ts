@@ -1,29 +1,38 @@
-// The addresses that Mainline lists for a topic, and when to knock at them.
+// The addresses that the Mainline DHT lists for a topic, called entries, and the schedule for
+// knocking at them. rendezvous.ts sends the knocks.
 //
-// A knock opens this node's NAT to that address for half a minute or more, so two peers meet if
-// they knock within that time. An entry may be dead or forged, so its pauses double. They end on
-// multiples of the wall clock, so that two peers with old entries for each other still knock
-// together.
+// A knock is a UDP packet to a possible peer (packets.ts). It opens this node's NAT to that address
+// for half a minute or more, so two peers meet if both knock within that time. An entry may be dead
+// or forged, so the pause between its knocks doubles as it ages. A pause ends when the wall clock
+// reaches a multiple of its length. So two peers that have old entries for each other still knock
+// at the same time.
 import { type Endpoint, showEndpoint } from '../addresses.ts'
 import type { Clock } from '../client/clock.ts'
 
 interface Entry extends Endpoint {
+  /** When it was first listed, or when this node's own address last changed. */
   since: number
+  /** When it was last listed. */
   listedAt: number
-  /** By the wall clock. */
+  /** When it was last knocked at, by the wall clock. */
   knockedAt: number | undefined
-  /** The node that lists it, unless several do. */
+  /** The one DHT node that has listed it; undefined if several have. */
   onlyAt: string | undefined
 }
 
 const ENTRIES = 256
+/** An entry is dropped when no node has listed it for this long. */
 const UNLISTED_MS = 10 * 60_000
 const SHORTEST_PAUSE_MS = 1_000
-/** No NAT chooses a lower port, but servers that would answer a forged entry listen there. */
+/**
+ * Entries with a lower port are ignored. No NAT chooses such a port, and a forged entry could
+ * direct knocks at a server there.
+ */
 const LOWEST_PORT = 1_024
 /**
- * A symmetric NAT shows each node another port. A program that restarts leaves its ports at all of
- * them.
+ * An address shows a symmetric NAT if this many DHT nodes each list a port of it that no other node
+ * lists. Such a NAT shows each node another port. A program that restarts also leaves several
+ * ports, but all nodes list the same ones.
  */
 const LONE_PORTS = 3
 
@@ -37,6 +46,7 @@ export class Entries {
 
   readonly has = (endpoint: Endpoint): boolean => this.#entries.has(showEndpoint(endpoint))
 
+  /** Records the peers that one DHT node, a keeper, has listed. */
   listed(peers: readonly Endpoint[], keeper: Endpoint): void {
     const [now, at] = [this.#clock.now(), showEndpoint(keeper)]
     for (const [name, { listedAt }] of this.#entries)
@@ -56,14 +66,17 @@ export class Entries {
     }
   }
 
-  /** This node has a new address, so its NAT is closed to all. */
+  /**
+   * Makes all entries due again. Call it when this node has a new address, because its NAT is then
+   * closed to all peers.
+   */
   renew(): void {
     for (const entry of this.#entries.values())
       Object.assign(entry, { since: this.#clock.now(), knockedAt: undefined })
   }
 
   /**
-   * Offers the entries that are due, those that have waited longest first.
+   * Calls `knock` for the entries that are due, beginning with those that have waited longest.
    * @param knock returns false if it has to wait
    */
   knockAtDue(knock: (entry: Endpoint) => boolean): void {
@@ -81,7 +94,7 @@ export class Entries {
     for (const entry of due) if (knock(entry)) entry.knockedAt = wall
   }
 
-  /** Those that have been listed for so long. */
+  /** The entries that were first listed at least `ms` ago. */
   olderThan(ms: number): Entry[] {
     return [...this.#entries.values()].filter(({ since }) => this.#clock.now() - since >= ms)
   }

@@ -1,5 +1,9 @@
-// Mainline as a source of a swarm's peers. A node loads this when it first joins a topic with
-// `mainline`.
+// Lets a swarm (`topics.join`) find its peers through the Mainline DHT, and connect to them without
+// a server. A node loads this when it first joins a topic with the option `mainline`.
+//
+// A meeting is this work for one topic. rendezvous.ts finds the peers and opens UDP paths through
+// their NATs, by sending packets that are called knocks. connections.ts makes connections on those
+// paths.
 //
 // Each topic has a UDP socket of its own. So a peer that joins again is listed at a new port, where
 // the others knock at once.
@@ -21,7 +25,10 @@ export type MeetingOptions = ChannelListener &
 /** The peers of one topic that this node has met through Mainline. */
 export interface Meeting {
   readonly state: Rendezvous['state']
-  /** Those that accept a dial. `ageMs` is the time since a path to the peer began to work. */
+  /**
+   * The peers that have a working path and accept a dial. `ageMs` is the time since that path began
+   * to work.
+   */
   peers(): { readonly id: string; readonly multiaddrs: never[]; readonly ageMs: number }[]
   /** Whether a path to the peer works. */
   reaches(peer: string): boolean
@@ -30,6 +37,7 @@ export interface Meeting {
   close(): Promise<void>
 }
 
+/** The rate limit of the knocks at listed addresses, for all topics together. */
 const KNOCKS = { size: 100, gain: 20, everyMs: 1_000 }
 
 /** Returns a function that begins a meeting. @throws MainlineError ADDRESS_INVALID */

@@ -4,16 +4,18 @@
 //   open   → opened     begins a UDX stream on a path that works
 //   bye                 the sender has left the topic
 //
-// Only those who know the topic's name can read or write one. All have the same length, and get at
-// most one reply, so they amplify nothing. Each carries a cookie for the receiver's address, and
-// echoes the last one that came from there. An echo proves that the path works in both directions.
+// The packets are encrypted, so only those who know the topic's name can read or write one. All
+// have the same length, and get at most one reply, so they cannot amplify an attack. Each carries a
+// cookie, a number that the sender derives from the receiver's address (paths.ts). It also echoes
+// the last cookie that came from that address. An echo proves that the path works in both
+// directions.
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 
 const KINDS = ['knock', 'answer', 'open', 'opened', 'bye'] as const
 
 export interface Packet {
   readonly kind: (typeof KINDS)[number]
-  /** The sender's node. Only the handshake of a connection proves that. */
+  /** The id of the sender's node. Only the handshake of a connection proves it. */
   readonly id: string
   /** Whether the sender accepts peers that dial it. */
   readonly accepts: boolean

@@ -1,17 +1,21 @@
-// The addresses at which peers of a topic have answered. Knocks keep the NATs on these paths open,
-// so that either side can connect at any time.
+// The UDP paths to the peers of one topic. A path is an address from which a peer has echoed this
+// node's cookie (packets.ts), so packets pass in both directions. A path that falls quiet gets
+// knocks, small packets that keep the NATs on it open, so that either end can connect at any time.
+// rendezvous.ts finds the addresses, and connections.ts uses the paths.
 import { createHmac, randomBytes } from 'node:crypto'
 import { type Endpoint, showEndpoint } from '../addresses.ts'
 import type { Clock } from '../client/clock.ts'
 import { COOKIE_BYTES, type Packet, seal, unseal } from './packets.ts'
 
 export interface Path extends Endpoint {
+  /** The id of the peer's node. */
   readonly id: string
+  /** Whether the peer accepts dials. */
   readonly accepts: boolean
   /** When it began to work, or began again. */
   readonly since: number
   readonly heardAt: number
-  /** The peer's cookie. */
+  /** The peer's last cookie, which packets to it echo. */
   readonly echo: number
   knockedAt: number
   /** The connections that have failed on it. */
@@ -30,12 +34,16 @@ export interface PathsOptions {
   onStream(packet: Packet, path: Path): void
 }
 
-/** A NAT may drop an idle mapping after half a minute. */
+/**
+ * A path gets knocks after it has been quiet for this long, because a NAT may drop an idle mapping
+ * after half a minute.
+ */
 const QUIET_MS = 15_000
+/** A path that has been quiet for this long no longer counts as working. */
 const LOST_MS = 35_000
 /**
- * The peer of a quiet path may be asleep. It is awaited while Mainline lists it, but no longer than
- * this.
+ * A quiet path is kept while Mainline lists its address, because the peer may be asleep, but no
+ * longer than this.
  */
 const FORGET_MS = 2 * 60 * 60_000
 /** The pause between the knocks on a quiet path: `soon` for its first two minutes. */
@@ -45,7 +53,10 @@ const PATHS = 256
 
 export class Paths {
   readonly #options: PathsOptions
-  /** Makes the cookies, so that a knock from a forged address leaves nothing behind. */
+  /**
+   * The key from which cookies are derived. They need no table, so a knock from a forged address
+   * takes no memory.
+   */
   readonly #secret = randomBytes(32)
   /** By address. The one that was heard last comes last. */
   readonly #paths = new Map<string, Path>()
@@ -54,7 +65,7 @@ export class Paths {
     this.#options = options
   }
 
-  /** Those that work, the one that was heard last first. */
+  /** The paths that work, the most recently heard first. */
   get working(): Path[] {
     const now = this.#options.clock.now()
     return [...this.#paths.values()].filter(({ heardAt }) => now - heardAt < LOST_MS).reverse()
@@ -65,7 +76,7 @@ export class Paths {
     return this.#paths.has(showEndpoint(endpoint))
   }
 
-  /** The best path to a peer. A lost one is the last resort. */
+  /** The best path to a peer: the working one with the fewest failures, or else a lost one. */
   to(id: string): Path | undefined {
     const all = [...this.working, ...this.#paths.values()].filter((path) => path.id === id)
     const working = all.filter(({ heardAt }) => this.#options.clock.now() - heardAt < LOST_MS)
@@ -108,13 +119,18 @@ export class Paths {
     this.#paths.set(name, path)
     const [oldest = name] = this.#paths.keys()
     if (this.#paths.size > PATHS) this.#paths.delete(oldest)
-    // The peer has yet to get an echo of its own cookie.
+    // The path now works for this node, but the peer has yet to get an echo of its own cookie. A
+    // knock gives it one.
     if (known === undefined && kind === 'answer') this.send('knock', path)
     if (kind === 'open' || kind === 'opened') this.#options.onStream(packet, path)
     if (known === undefined) this.#options.onPath(path)
   }
 
-  /** @param isUrgent whether this node has a new address, so that its NAT is closed to all */
+  /**
+   * Knocks on the paths that are quiet, and forgets those that have been quiet for too long.
+   * @param isUrgent knocks on all paths at once. This node has a new address, so its NAT is closed
+   *   to all peers
+   */
   knockAtQuiet(isListed: (path: Path) => boolean, isUrgent = false): void {
     const now = this.#options.clock.now()
     for (const [name, path] of this.#paths) {

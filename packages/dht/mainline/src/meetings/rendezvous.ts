@@ -1,8 +1,10 @@
-// Finds the peers of one topic through Mainline, on one UDP socket.
+// Finds the peers of one topic through the Mainline DHT, and punches holes through the NATs between
+// them, on one UDP socket. meetings.ts runs one for each topic.
 //
-// Nobody introduces them. Each announces the socket's public address under the topic's hash,
-// watches that hash, and knocks at whatever is listed (entries.ts). Where knocks cross, a path
-// opens (paths.ts).
+// No server introduces the peers. Each announces its socket's public address under the topic's
+// info-hash, at the DHT nodes nearest to that hash (the keepers). It polls the keepers for the
+// addresses of others (the entries), and sends each entry a small packet, a knock (entries.ts).
+// Once two peers have knocked at each other, a path between them works (paths.ts).
 import { setMaxListeners } from 'node:events'
 import type { TokenBucket } from '@halley/basics'
 import { type Endpoint, type Family, familyOf, showEndpoint } from '../addresses.ts'
@@ -25,22 +27,29 @@ export interface RendezvousOptions extends Shared, PathsOptions {
 
 const FAMILIES = [4, 6] as const
 const TICK_MS = 250
-/** A live peer knocks back after its next poll. */
+/**
+ * How long the first search waits for listed peers to answer. A live peer knocks back after its
+ * next poll.
+ */
 const ANSWER_MS = 6_000
+/** An entry that has not answered for this long may cause a warning about a symmetric NAT. */
 const HOPELESS_MS = 15_000
-/** Fewer reports show nothing about a NAT. */
+/** This machine is behind a symmetric NAT if the keepers see at least this many different ports. */
 const REPORTS = 3
 
 export class Rendezvous {
   readonly paths: Paths
-  /** `searched` once this node is announced, and a listed peer has answered or has had the time. */
+  /**
+   * The state of the first search. It is `searched` once this node is announced, and a listed peer
+   * has answered or has had the time to. It is an error if Mainline is unreachable.
+   */
   state: 'searching' | 'searched' | Error = 'searching'
   readonly #options: RendezvousOptions
   readonly #entries: Entries
   readonly #clients = new Map<Family, Client>()
   /** The keepers that have this node's announcement. */
   readonly #keepers = new Map<Family, readonly Keeper[]>()
-  /** The address that most of them see. */
+  /** This node's public address, as most keepers see it. */
   readonly #addresses = new Map<Family, string>()
   #announcedAt: number | undefined
   #isUnreachable = false
@@ -100,6 +109,10 @@ export class Rendezvous {
     )
   }
 
+  /**
+   * Called after each round of announcements. Notices a new public address, and that Mainline is
+   * unreachable.
+   */
   #onRound(family: Family, keepers: readonly Keeper[]): void {
     const { bootstrap, clock, onWarning } = this.#options
     this.#keepers.set(family, keepers)
@@ -123,6 +136,7 @@ export class Rendezvous {
     this.#review()
   }
 
+  /** Ends the first search, and warns of a symmetric NAT, when the time for either has come. */
   #review(): void {
     if (this.#announcedAt === undefined) return
     const isSilent = (entry: Endpoint): boolean => !this.paths.has(entry) && !this.#isOwn(entry)
@@ -140,7 +154,8 @@ export class Rendezvous {
     const silent = this.#entries
       .olderThan(HOPELESS_MS)
       .filter(({ ip }) => familyOf(ip) === 4 && !reached.includes(ip))
-    // A peer that answers by IPv6 is listed by IPv4 too.
+    // There is no warning while a path by IPv6 works, because the silent IPv4 entry may be that
+    // same peer's.
     if (silent.length === 0 || this.paths.working.some(({ ip }) => familyOf(ip) === 6)) return
     const isSymmetric = new Set(reports.map(({ port }) => port)).size >= REPORTS
     if (!isSymmetric && !showSymmetricNat(silent)) return
