@@ -1,5 +1,9 @@
-// One node's announcement under one topic: finds it a bucket (tree.ts), and remembers where it is
-// stored, so that it can be withdrawn.
+// One node's announcement under one topic. topics.ts has one for each topic that the node
+// announces, and calls `store` to make and renew it.
+//
+// A topic is a tree of objects, called buckets, each with room for some peers (tree.ts). `store`
+// descends the node's path through that tree until a bucket has room. It remembers where the
+// announcement is stored, so that it can be withdrawn.
 
 import { HalleyError } from '@halley/local-client'
 import type { PrivateKey } from '@halley/network'
@@ -14,17 +18,20 @@ import {
 } from './entries.ts'
 import { pathOf, type Tree, Untimely } from './tree.ts'
 
-/** The pause after a renewal has failed, and between two that announce new coordinates. */
+/**
+ * The pause before a failed renewal is retried, and the shortest pause between two renewals for new
+ * coordinates.
+ */
 const RETRY_MS = 20_000
 
-/** Coordinates that have moved further are announced before the next renewal. */
+/** If the node's coordinates have moved by more than this, the announcement is renewed early. */
 const MOVED_MS = 25
 
 /**
- * A renewal starts at the parent of the peer's bucket. That spares the root, and restores the way
- * to the bucket if the parent was lost with its homes. After this time, one starts at the root
- * again: a full bucket leads readers to its children only for an hour after it has last turned a
- * peer away.
+ * How often a renewal descends from the root. Other renewals start at the parent of the bucket that
+ * has the announcement. That spares the root, and restores the way to the bucket if the parent was
+ * lost with its homes. But a full bucket leads readers to its children only for an hour after it
+ * has last turned a peer away, so the whole path has to be visited now and then.
  */
 const DESCEND_MS = 30 * 60_000
 
@@ -39,11 +46,13 @@ export class Announcement {
   isActive = false
   readonly #root: string
   readonly #parts: Parts
-  /** The buckets that may hold an announcement, and its time. */
+  /** The buckets that may hold this node's announcement, each with the time of that entry. */
   readonly #stored = new Map<string, number>()
   /** Where the last descent from the root has ended, and when. */
   #descent: { readonly bucket: string; readonly at: number } | undefined
+  /** What the last successful `store` has announced, and when it began. */
   #announced: (Contact & { readonly at: number }) | undefined
+  /** When the last `store` began. It differs from `#announced.at` if that `store` has failed. */
   #triedAt = 0
   /** The time of the node's latest entry. The next has to be later. */
   #latestAt = 0
@@ -58,6 +67,10 @@ export class Announcement {
     return !this.isActive && this.#stored.values().every((at) => this.#since(at) > LIFETIME_MS)
   }
 
+  /**
+   * Whether to renew now: the addresses or coordinates have changed, the last attempt has failed,
+   * or RENEW_MS has passed.
+   */
   isDue({ addresses, coordinates }: Contact): boolean {
     const last = this.#announced
     if (last === undefined || !this.isActive) return false
@@ -70,6 +83,10 @@ export class Announcement {
     return hasFailed || this.#since(last.at) >= RENEW_MS || Math.hypot(...(moves ?? [])) > MOVED_MS
   }
 
+  /**
+   * Stores the announcement in the first bucket of the node's path that has room.
+   * @throws HalleyError as a put does, and REFUSED if no bucket has room
+   */
   async store(contact: Contact): Promise<void> {
     const { tree, key, now } = this.#parts
     const [at, body, last] = [now(), encodeContact(contact), this.#descent]
@@ -85,8 +102,8 @@ export class Announcement {
       try {
         if (!(await this.#write(bucket, body))) continue
       } catch (error) {
-        // A crowd can overload the root. A bucket that fails may be skipped if readers go past it
-        // too.
+        // A crowd can overload the root. So a bucket that fails is skipped, but only if it already
+        // leads readers to its children (`spills`).
         if (error instanceof Untimely || !(await tree.read(bucket)).spills) throw error
         hasSkipped = true
         continue
@@ -101,7 +118,7 @@ export class Announcement {
     )
   }
 
-  /** Withdraws what this object has stored. */
+  /** Withdraws the announcement from the buckets in `#stored`. */
   async withdraw(): Promise<void> {
     this.isActive = false
     for (const bucket of [...this.#stored.keys()]) {
@@ -111,8 +128,9 @@ export class Announcement {
   }
 
   /**
-   * Also withdraws what the node has announced before a restart. A withdrawal in the root covers
-   * that, because every reader sees it.
+   * Like `withdraw`, but first searches the tree for what the node has announced before a restart.
+   * The search is needless if the root has the announcement, because every reader sees a withdrawal
+   * there.
    */
   async withdrawEverywhere(): Promise<void> {
     const { tree, key } = this.#parts
@@ -139,8 +157,8 @@ export class Announcement {
       return isStored
     } catch (error) {
       if (!NOTHING_WRITTEN.has((error as HalleyError).code)) this.#stored.set(bucket, at)
-      // The clock has been wrong, perhaps before a restart. The bucket knows which time the retry
-      // has to exceed.
+      // The bucket has refused the entry's time, so the clock is or was wrong, perhaps before a
+      // restart. The retry has to be later than this node's entry in that bucket.
       if (error instanceof Untimely) {
         const own = (await tree.read(bucket)).entries.filter(({ peer }) => peer === peerOf(key))
         this.#latestAt = Math.max(0, ...own.map((entry) => entry.at))
@@ -149,10 +167,14 @@ export class Announcement {
     }
   }
 
-  /** A clock that was set back must not delay a renewal. */
+  /**
+   * The time since `time`, as an absolute value: a clock that was set back must not delay a
+   * renewal.
+   */
   #since(time: number): number {
     return Math.abs(this.#parts.now() - time)
   }
 }
 
+/** After these errors, the bucket certainly lacks the entry. After any other, it may have it. */
 const NOTHING_WRITTEN = new Set(['BUDGET_EXCEEDED', 'BUSY', 'HANDLER_THREW', 'REFUSED'])

@@ -1,6 +1,7 @@
-// The entries of a topic: what a peer says about itself, and its signature. The signature covers
-// the bucket's key and the time, so an entry is valid in no other bucket, and cannot replace a
-// later one.
+// Signs, verifies and encodes the entries of a topic. An entry is what a peer says about itself,
+// and is stored in one of the topic's objects, a bucket (tree.ts). The signature covers the
+// bucket's key and the time, so an entry is valid in no other bucket, and cannot replace a later
+// one.
 
 import { LruMap } from '@halley/basics'
 import { COORDINATE_DIMENSIONS, type Coordinate, sha256 } from '@halley/model'
@@ -49,10 +50,16 @@ export async function signEntry(
   return { peer: peerOf(key), at, body, signature: Buffer.from(signature).toString('hex') }
 }
 
-/** By the hash of an entry and its bucket. Swarms read an entry many times before it is renewed. */
+/**
+ * Cache of `isAuthentic`, by the hash of an entry and its bucket. Swarms read an entry many times
+ * before it is renewed.
+ */
 const verdicts = new LruMap<string, boolean>(16_384)
 
-/** Whether its peer has signed the entry for this bucket. A dishonest home can return any value. */
+/**
+ * Whether the entry is well formed, and its peer has signed it for this bucket. A dishonest node
+ * that stores the bucket can return any value.
+ */
 export function isAuthentic(bucket: string, entry: unknown): entry is Entry {
   const { peer, at, body, signature } = Object(entry)
   if (![peer, body, signature].every((text) => typeof text === 'string')) return false
@@ -72,8 +79,8 @@ function signedText(bucket: string, at: number, body: string): string {
 }
 
 /**
- * If the addresses do not all fit, public and relayed ones are preferred to private ones, and those
- * to loopback.
+ * A contact as the body of an entry: JSON in ASCII. If the addresses do not all fit, public and
+ * relayed ones are preferred to private ones, and those to loopback.
  */
 export function encodeContact({ addresses, coordinates }: Contact): string {
   const rank = (address: Multiaddr): number =>
@@ -90,8 +97,8 @@ export function encodeContact({ addresses, coordinates }: Contact): string {
 }
 
 /**
- * Undefined for a withdrawal, and for a body that is malformed or has only odd addresses: a peer
- * may sign anything, and must not make a search fail.
+ * The contact in an entry's body. Undefined for a withdrawal, and for a body that is malformed or
+ * has only unusable addresses: a peer may sign anything, and must not make a search fail.
  */
 export function decodeContact(body: string): Contact | undefined {
   try {

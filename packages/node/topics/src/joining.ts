@@ -1,4 +1,5 @@
-// Adds `join` to a node's topics. The code of swarms is loaded by the first call.
+// `node.topics` with `join`, which connects the node to the peers of a topic (swarm/). It is
+// separate from topics.ts because the code of swarms is loaded only by the first `join`.
 import { HalleyError } from '@halley/local-client'
 import type { Swarm, SwarmOptions } from './swarm/api.ts'
 import type { Swarms } from './swarm/swarms.ts'

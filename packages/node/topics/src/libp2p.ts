@@ -46,7 +46,10 @@ export function contentRouter(started: () => Promise<NodeTopics>): ContentRoutin
   }
 }
 
-/** libp2p's `contentRouting.put` resolves even if no service has stored the record. */
+/**
+ * Makes `contentRouting.put` fail if no service stores its records. libp2p's own would resolve,
+ * although nothing was stored.
+ */
 export function refuseLostPuts({ services, contentRouting }: NodeLibp2p): void {
   if (Object.values(services).some((service) => Object(service)[contentRoutingSymbol]?.put)) return
   contentRouting.put = async () => {

@@ -1,6 +1,7 @@
 // A queue of idempotent jobs, which keeps a thousand topics from overloading the node, and retries
-// what fails. A node has one for its announcements, renewals and withdrawals, and one for the reads
-// of its searches.
+// jobs that fail. topics.ts has one for a node's announcements, renewals and withdrawals, and one
+// for the reads of its searches. A job is either a call of the program or background work, such as
+// a renewal.
 //
 //   waiting
 //      │ a slot is free; calls go before renewals
@@ -62,7 +63,10 @@ export class Queue {
     return this.#topics.has(topic)
   }
 
-  /** The jobs of one topic run one after the other, and calls in their order. */
+  /**
+   * Queues a job of the topic `name`. The jobs of one topic run one after the other, and those in
+   * the lane `call` keep their order.
+   */
   run(name: string, lane: 'call' | 'background', job: () => Promise<void>): Promise<void> {
     const topic = this.#topics.get(name) ?? { jobs: 0, turn: Promise.resolve() }
     this.#topics.set(name, topic)
@@ -119,7 +123,8 @@ export class Queue {
         return
       } catch (error) {
         if (!this.#isRetried(error)) throw error
-        // The node's peers may be stopping too, so a stop does not wait for them to return.
+        // A queue that is draining retries only once. The node's peers may be stopping too, and a
+        // stop must not wait for them to return.
         const mayRetry = this.#state === 'open' ? isPatient : retries === 0
         if (!(isOverload(error) ? retries < OVERLOAD_RETRIES : mayRetry)) throw error
       }
@@ -134,7 +139,10 @@ export function isOverload(error: unknown): boolean {
   return error instanceof HalleyError && OVERLOAD.has(error.code)
 }
 
-/** A node that has just started may learn the network's time only after its first request. */
+/**
+ * Whether a retry may help. That includes `Untimely`, because a node that has just started may
+ * learn the network's time only after its first request.
+ */
 function isTransient(error: unknown): boolean {
   if (!(error instanceof HalleyError) || error.code === 'STOPPING') return false
   return error instanceof Untimely || retryOf(error) !== 'no'

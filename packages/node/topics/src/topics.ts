@@ -1,5 +1,6 @@
-// `node.topics`: announces a node under topics, renews its announcements, and finds other peers. It
-// needs only puts and gets, so it also runs on visitors and in the test network.
+// `node.topics`: announces a node under topics, renews its announcements, and finds other peers. A
+// topic is stored as a tree of objects (tree.ts). This needs only puts and gets, so it also runs on
+// visitors, which store nothing themselves, and in the test network.
 
 import { type OptionNames, warnOnce } from '@halley/basics/spelling'
 import { untilAborted } from '@halley/clock'
@@ -103,7 +104,10 @@ const CHECK_MS = 2_000
 const ADDRESS_MS = 15_000
 const ADDRESS_CHECK_MS = 25
 
-/** This is no error, because the topic's peers may all be on this machine or in its LAN. */
+/**
+ * The warning for a node that other machines cannot dial. It is no error, because the topic's peers
+ * may all be on this machine or in its LAN.
+ */
 const LOCAL_ONLY =
   'topics.announce: the connected peers on other machines cannot dial this node, and none relays for it: listen on 0.0.0.0 and open or forward the port, or let a reachable node relay'
 
@@ -117,8 +121,8 @@ const STOP_MS = 5_000
 const LATEST_SHARE = 1 / 4
 
 /**
- * Announcements that are less far apart count as equally late, because their order says nothing
- * about which peer is still up.
+ * Announcements whose ages differ by less than this count as equally recent, because their order
+ * says nothing about which peer is still up.
  */
 const SAME_AGE_MS = 30_000
 
@@ -172,7 +176,10 @@ export class NodeTopics implements Topics {
     await this.#queue.run(root, 'call', () => this.#announcementOf(root).withdrawEverywhere())
   }
 
-  /** @param onShortfall for swarms, which take the peers of a search that has partly failed */
+  /**
+   * @param onShortfall is called in place of throwing if a part of the topic could not be read, so
+   *   that a swarm still gets the peers that were found
+   */
   async find(
     topic: string | Uint8Array,
     options: FindOptions = {},
@@ -267,8 +274,8 @@ export class NodeTopics implements Topics {
   }
 
   /**
-   * Waits while the node is getting an address that others can dial. After a wait in vain, nobody
-   * waits again until it has got one.
+   * Waits while the node is getting an address that others can dial. If that wait times out, later
+   * calls do not wait, until the node has had such an address.
    */
   async #untilDialable(): Promise<void> {
     const { awaitsAddress = () => false, sleep } = this.#parts
@@ -300,8 +307,8 @@ function best(peers: readonly TopicPeer[], limit: number): TopicPeer[] {
   const ranked = byAge.toSorted((a, b) => lateness(a) - lateness(b) || rtt(a) - rtt(b))
   if (ranked.length <= limit) return ranked
   const chosen = new Set<TopicPeer>()
-  // Each of the latest announcements wins a place, which goes to the nearest peer of about its age.
-  // That may be its own peer.
+  // Each of the latest announcements reserves a place. It goes to the nearest peer whose
+  // announcement is about as recent, which may be the same peer.
   for (const latest of byAge.slice(0, limit * LATEST_SHARE)) {
     const nearest = ranked.find(
       (peer) => !chosen.has(peer) && peer.ageMs < latest.ageMs + SAME_AGE_MS
@@ -312,7 +319,10 @@ function best(peers: readonly TopicPeer[], limit: number): TopicPeer[] {
   return ranked.filter((peer) => chosen.has(peer))
 }
 
-/** The id of a relay, in the middle of an address, stays. */
+/**
+ * An address without the peer's id at its end. The id of a relay, in the middle of an address,
+ * stays.
+ */
 function withoutId(address: Multiaddr): Multiaddr {
   const parts = address.getComponents()
   return multiaddr(parts.slice(0, parts.findLastIndex(({ name }) => name !== 'p2p') + 1))

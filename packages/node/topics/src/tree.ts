@@ -1,6 +1,8 @@
-// Reads and writes the objects of a topic. They form a tree of buckets (bucket.aso.js), in which
-// each has eight children. A peer is stored in the first bucket on its path that has room. So a
-// small topic is one object, and a large one spreads over the network.
+// Reads and writes the objects in which a topic's announcements are stored, for topics.ts and
+// announcement.ts. The objects are called buckets (bucket.aso.js), and form a tree in which each
+// has eight children. Each peer has a path, its own chain of buckets from the root down, and is
+// stored in the first of them that has room. So a small topic is one object, and a large one
+// spreads over the network.
 //
 //   halley:topic/CODE/TOPIC/       the root; CODE and TOPIC are hashes
 //   halley:topic/CODE/TOPIC/5      the first two digits of a path come from the peer's coordinates,
@@ -9,8 +11,8 @@
 //                                  path in advance
 //
 // Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code
-// under these keys. A dishonest node may, so a bucket with other code or with forged entries counts
-// as full.
+// under these keys. A dishonest node may accept some, so a bucket with other code or with forged
+// entries counts as full.
 import { readFileSync } from 'node:fs'
 import { LruMap } from '@halley/basics'
 import { type Client, HalleyError, invalidRequest, unlessFails } from '@halley/local-client'
@@ -31,15 +33,18 @@ const DEPTH = 12
 const REGION_DIGITS = 2
 
 /**
- * Divides each half of an axis of the coordinates. Continents lie about twice as far from the
- * origin.
+ * The second digit of a path says, for each axis, whether the coordinate is further than this from
+ * the origin. Continents lie about twice as far from it.
  */
 const REGION_MS = 40
 
 /** The most that a bucket holds, after a merge. */
 const MAX_ENTRIES = 64
 
-/** The fewest peers among which the nearest are chosen. */
+/**
+ * A search reads at least this many peers if there are as many, and the nearest are chosen from
+ * them.
+ */
 const SAMPLE = 100
 
 /**
@@ -55,10 +60,15 @@ export function rootOf(topic: string | Uint8Array): string {
   return `${TOPIC_PREFIX}${BUCKET_PIN}/${sha256(Buffer.from(topic).toString('hex'))}/`
 }
 
-/** A node that uses more topics signs again for each search. */
+/**
+ * How many topics' signatures are cached. A node that uses more topics signs again for each search.
+ */
 const REMEMBERED_PATHS = 4_096
 
-/** The signatures from which a node's paths come, by the root. Each search needs one. */
+/**
+ * Cache of the signatures from which the digits of a node's paths come, by the topic's root. Each
+ * search needs one.
+ */
 const secrets = new WeakMap<PrivateKey, LruMap<string, ReturnType<PrivateKey['sign']>>>()
 
 /** The keys of the buckets in which a peer may be stored, from the root down. */
@@ -158,8 +168,8 @@ export class Tree {
   }
 
   /**
-   * The times of a peer's announcements, by bucket. It may have had other coordinates, so all
-   * regions are searched.
+   * Finds the buckets that hold a peer's announcements, each with the time of its entry. The peer
+   * may have had other coordinates, so the buckets of all regions are searched.
    */
   async locate(path: readonly string[], peer: string): Promise<Map<string, number>> {
     const times = new Map<string, number>()

@@ -1,4 +1,6 @@
-// Opens the channels of one swarm, and exchanges the greetings on them (greeting.ts).
+// Opens channels to the peers of one swarm, and exchanges the greetings with which each socket
+// begins (greeting.ts). A channel is a stream of bytes on a connection to a peer. swarm.ts uses
+// this for new sockets, and moves.ts for sockets that change their channel.
 import type { TopicPeer } from '../topics.ts'
 import {
   type Greeting,
@@ -35,8 +37,8 @@ export class Dialler {
   }
 
   /**
-   * Undefined if the peer cannot be reached. That is common, because the announcement of a peer
-   * outlasts its crash.
+   * Opens a channel to a peer. Resolves to undefined if the peer cannot be reached. That is common,
+   * because the announcement of a peer outlasts its crash.
    */
   async connect(
     id: string,
@@ -50,7 +52,7 @@ export class Dialler {
     cancel()
     if (opened.status === 'rejected') return undefined
     if (dial.signal.aborted) return void opened.value.abort()
-    // Data may follow the peer's greeting at once.
+    // The limit allows for data, which may follow the peer's greeting at once.
     return new Wire(opened.value, UNREAD_BYTES)
   }
 
@@ -71,7 +73,10 @@ export class Dialler {
     this.#send(wire, 'acceptor', { count })
   }
 
-  /** Tells a peer that knows the name why it gets no socket. It aborts the channel then. */
+  /**
+   * Tells a peer that has proved that it knows the topic's name why it gets no socket. The peer
+   * then aborts the channel.
+   */
   refuse(wire: Wire, refusal: string): void {
     this.#send(wire, 'acceptor', { count: 0, refusal })
     wire.channel.close()

@@ -1,10 +1,11 @@
-// The further sockets of a swarm, which a program opens with `swarm.open`.
+// Dials the further sockets of a swarm. A swarm has one socket to each peer by itself, and a
+// program opens further ones with `swarm.open` (swarm.ts).
 import type { Dialler } from './dialler.ts'
 import type { Greeting } from './greeting.ts'
 import { socketError } from './like-tcp.ts'
 import type { Wire } from './wire.ts'
 
-/** With one peer, in both directions together. */
+/** The most further sockets with one peer, whichever end has opened them. */
 export const FURTHER_SOCKETS = 512
 
 /** Why a node refuses a further socket, each with the end of the dialler's message. */

@@ -1,13 +1,14 @@
-// The two greetings with which a socket begins, and the proof in each that its sender knows the
-// topic's name.
+// The two greetings with which a swarm's socket begins, and the proof in each that its sender knows
+// the topic's name. dialler.ts sends them, and swarms.ts reads the first on each incoming channel.
 //
 //     dialler ── { topic, proof, … } ──► acceptor     without a valid proof, the channel is aborted
 //                                                     and nothing is answered
 //     dialler ◄── { topic, proof, … } ── acceptor     a first socket is refused by an abort too
 //
-// The name yields unrelated hashes: those that are announced, and the keys. A proof is an HMAC of
-// the sender's role and of both ids, which the connection has authenticated. So it is of no use to
-// its receiver, or to anybody else, and needs no nonce.
+// The name itself is never sent. `Secret` derives unrelated hashes from it: those that are
+// announced, and the keys. A proof is an HMAC of the sender's role and of both nodes' ids, which
+// the connection has authenticated. So neither its receiver nor anybody else can reuse it, and it
+// needs no nonce.
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { type After, FRAME, type Wire } from './wire.ts'
 
@@ -20,11 +21,11 @@ export interface Greeting {
   readonly count: number
   readonly topic: string
   readonly proof: string
-  /** See peers.ts. */
+  /** Whether the sender takes part in the ring of peers that keeps a swarm connected (peers.ts). */
   readonly isOnRing: boolean
   /**
-   * Set if the channel is to carry an existing socket: the count of the greeting with which the
-   * dialler has opened that.
+   * Set if the channel is to carry an existing socket (moves.ts). It names that socket by the
+   * `count` of the greeting with which the dialler has opened it.
    */
   readonly moves?: number
   /** With `moves`: the socket's channel is silent, so both ends send again what may be lost. */
@@ -33,20 +34,24 @@ export interface Greeting {
   readonly isFurther?: boolean
   /** Why an answer refuses a further socket, or a resumption. */
   readonly refusal?: string
-  /** Absent if the sender knows none of the three above. */
+  /**
+   * Absent if the sender runs a release that knows none of `resumes`, `isFurther` and `refusal`.
+   */
   readonly version?: number
 }
 
 export const VERSION = 2
 
-/** As long as a stream outlasts a silence. */
+/** How long to wait for a greeting: as long as a stream survives a silent peer. */
 const GREETING_MS = 20_000
 
+/** The hashes and keys that are derived from a topic's name. */
 export class Secret {
   /** What the node announces and searches. */
   readonly topic: string
   /**
-   * What it announces in Mainline, and the key of the packets that it sends to the addresses there.
+   * The info-hash that the node announces in Mainline, and the key of the packets that it sends to
+   * the addresses there.
    */
   readonly mainline: { readonly infoHash: Buffer; readonly key: Buffer }
   readonly #key: Buffer

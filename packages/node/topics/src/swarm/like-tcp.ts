@@ -1,4 +1,6 @@
-// What libraries such as node:http expect of a net.Socket besides its being a stream.
+// The base class of a swarm's socket (socket.ts). It adds what libraries such as node:http expect
+// of a net.Socket besides its being a stream: byte counts, an idle timeout, and some methods that
+// do nothing here.
 import { Duplex } from 'node:stream'
 import type { After } from './wire.ts'
 
@@ -46,7 +48,10 @@ export abstract class LikeTcp extends Duplex {
     return this
   }
 
-  /** The timer is not moved for each write. It looks for traffic when it runs. */
+  /**
+   * Starts the idle timer. It is not restarted for each write. When it fires after some traffic, it
+   * waits for the remaining time instead.
+   */
   #awaitTimeout(ms: number): void {
     if (this.isOver) return
     const since = this.usedAt

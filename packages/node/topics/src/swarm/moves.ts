@@ -1,8 +1,13 @@
-// Keeps the sockets of a swarm on the best channel. The end that has dialled a socket does the
-// work.
+// Moves the sockets of a swarm from one channel to a better one, without the program noticing. A
+// channel is a stream on one connection to the peer. swarm.ts adds each socket here. There are two
+// cases:
 //
-// A socket at a relay moves as soon as there is a direct connection. One whose channel is silent
-// resumes on any other, as when the peer has a new address.
+// - A socket that runs through a relay moves as soon as there is a direct connection.
+// - A socket whose channel is silent, as when the peer has a new address, resumes on any other
+//   channel.
+//
+// In both, the end that has dialled the socket opens the new channel, and names the socket in its
+// greeting (greeting.ts).
 import type { TopicPeer } from '../topics.ts'
 import type { Dialler } from './dialler.ts'
 import type { Greeting } from './greeting.ts'
@@ -19,21 +24,28 @@ export interface MovesParts {
   readonly onSilent: () => void
 }
 
+/** A socket that this class looks after. */
 interface Tended {
   readonly socket: Socket
   readonly id: string
   /** The peer's greeting. */
   readonly greeting: Greeting
-  /** The count of this node's greeting, if it has dialled. */
+  /**
+   * The count of the greeting with which this node has opened the socket; undefined if the peer has
+   * dialled.
+   */
   readonly dialled: number | undefined
   wasSilent: boolean
-  /** The one attempt at a time, with the pause after it. */
+  /**
+   * Set during an attempt to move or resume, and during the pause after it. There is one attempt at
+   * a time.
+   */
   attempt?: AbortController | undefined
 }
 
 /**
- * A dial through a relay that has yet to lose the peer would hang, and miss the moment when the
- * peer is back.
+ * The timeout of a dial that is to resume a socket. It is short, because a dial through a relay
+ * that has not yet noticed the peer's loss would hang, and miss the moment when the peer is back.
  */
 const RESUME_MS = 8_000
 const PAUSE_MS = 1_000
@@ -75,7 +87,7 @@ export class Moves {
     for (const tended of this.#tended.values()) this.#tend(tended)
   }
 
-  /** Takes a channel whose greeting names a socket. */
+  /** Accepts a channel whose greeting asks to move or resume a socket that the peer has dialled. */
   accept(wire: Wire, { session, moves, resumes }: Greeting): void {
     const { dialler } = this.#parts
     const isNamed = ({ id, greeting, dialled }: Tended): boolean =>
@@ -106,7 +118,8 @@ export class Moves {
     await act(tended.attempt)
     tended.attempt = undefined
     if (this.#isStopped || !this.#tended.has(tended.socket)) return
-    // It may have resumed at a relay while the direct connection came back.
+    // The socket may have resumed through a relay while the direct connection came back, so it is
+    // checked for a move at once.
     if (!tended.socket.isSilent) return isResuming ? this.#tend(tended) : undefined
     const cancel = this.#parts.after(PAUSE_MS, () => {
       tended.attempt = undefined
@@ -131,7 +144,8 @@ export class Moves {
     const { dialler, addressesOf } = this.#parts
     if (count === undefined && addressesOf(id).length === 0) return
     const wire = await dialler.connect(id, addressesOf(id), attempt, RESUME_MS)
-    // The dial has a use even so: if the peer has restarted, the new connection ends the old one.
+    // Only the end that has dialled the socket can resume it. The other end's dial is still of use:
+    // if the peer has restarted, the new connection ends the old one.
     if (
       wire === undefined ||
       !socket.isSilent ||

@@ -1,3 +1,15 @@
+// Decides which peers a swarm (swarm.ts) dials and when, which it admits, and which it drops. It
+// has no clock and does no I/O. The rules:
+//
+//   1. A node dials random peers until it has half of `maxPeers`. The other half is room for
+//      latecomers.
+//   2. The ids of the peers form a ring, and a node also dials the next peer on it. So groups that
+//      have enough sockets among themselves, as after a partition, still merge.
+//   3. A full node refuses a peer, unless that peer becomes one of its two neighbours on the ring.
+//      The node then drops another peer.
+//
+// A node that only dials, only accepts or has a single socket cannot link two neighbours, so it is
+// not on the ring.
 import { backoffMs } from '@halley/model/retries'
 import { OVERDUE_MS } from '../entries.ts'
 import type { TopicPeer } from '../topics.ts'
@@ -19,12 +31,15 @@ const SLOW_DIAL_MS = 1_000
 const STABLE_MS = 30_000
 
 /**
- * Backoffs of dials and searches. A node without any socket is in a hurry, unless a peer has ended
- * its socket on purpose, or nodes are overloaded.
+ * The backoff of dials and searches. A node without any socket pauses at most for `alone`, unless a
+ * peer has ended its socket on purpose, or nodes are overloaded.
  */
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = { alone: 5_000, usually: 30_000 }
 
+/**
+ * Where a peer was found: in the topic's objects in the network, on the LAN, or through Mainline.
+ */
 type Source = 'topic' | 'lan' | 'mainline'
 type Target = Pick<TopicPeer, 'id' | 'multiaddrs'>
 
@@ -38,7 +53,7 @@ interface Peer {
   /** `connecting` has no connection yet, and `greeting` waits for the peer's answer. */
   state: 'idle' | 'connecting' | 'greeting' | 'open'
   since: number
-  /** By the sources whose last search has found the peer. */
+  /** What each source has said of the peer, if its last search has found the peer. */
   readonly sightings: Map<Source, Sighting>
   /** The latest of all sightings. */
   announcedAt: number | undefined
@@ -70,7 +85,8 @@ export class Peers {
     for (const { id, multiaddrs, ageMs } of results) {
       const peer = this.#peer(id)
       const announcedAt = now - ageMs
-      // The peer may have restarted or moved. The margin is for the clocks.
+      // A newer announcement resets the backoff, because the peer may have restarted or moved. The
+      // margin allows for clocks that differ.
       if (announcedAt > (peer.announcedAt ?? announcedAt) + FIRST_PAUSE_MS)
         Object.assign(peer, { failures: 0, retryAt: now })
       peer.sightings.set(source, { multiaddrs, announcedAt })
@@ -92,6 +108,7 @@ export class Peers {
       .sort((a, b) => isOverdue(a) - isOverdue(b) || a.failures - b.failures || a.lot - b.lot)
     const prompt = this.#in('connecting').filter(({ since }) => now < since + SLOW_DIAL_MS)
     const expected = [...this.#in('open', 'greeting'), ...prompt]
+    // Rule 2: the next peer on the ring is dialled however many sockets there are.
     const [next] = this.#ring([...expected, ...due])
     const chosen = new Set(next?.state === 'idle' ? [next] : [])
     for (const peer of due) if (expected.length + chosen.size < this.#target) chosen.add(peer)
@@ -114,8 +131,8 @@ export class Peers {
   }
 
   /**
-   * A dial has connected. Returns false, and ends the dial, if others have taken its place
-   * meanwhile.
+   * Called when a dial has connected. Returns false, and ends the dial, if other peers have filled
+   * the node's sockets meanwhile.
    */
   startGreeting(id: string): boolean {
     const [peer, held] = [this.#peer(id), this.#in('open', 'greeting')]
@@ -127,13 +144,16 @@ export class Peers {
   /** Whether a peer that has dialled gets a socket. */
   admits(id: string, isOnRing: boolean): boolean {
     const { self, accept, maxPeers } = this.#policy
-    // Both have dialled. The dial of the smaller id wins.
+    // If both nodes have dialled each other, the dial of the smaller id wins.
     if (!accept || (this.#peers.get(id)?.state === 'greeting' && self < id)) return false
     const others = this.#in('open', 'greeting').filter((peer) => peer.id !== id)
     return others.length < maxPeers || this.#neighbours([...others, { id, isOnRing }]).includes(id)
   }
 
-  /** A socket is open. If that is one too many, returns the peers of which one has to go. */
+  /**
+   * Records an open socket. If that exceeds `maxPeers`, returns the peers of which the caller has
+   * to drop one.
+   */
   opened(id: string, isOnRing: boolean, now: number): string[] {
     Object.assign(this.#peer(id), { state: 'open', since: now, isOnRing })
     const open = this.#in('open')
@@ -164,8 +184,8 @@ export class Peers {
   }
 
   /**
-   * A search of a large topic is costly, and a node that has enough sockets needs it only for
-   * rule 2.
+   * The pause before the next search. It is the longest one if the node has enough sockets: a
+   * search of a large topic is costly, and the node then needs it only for rule 2.
    */
   searchPauseMs(searches: number, isPatient: boolean): number {
     return this.pauseMs(
@@ -197,7 +217,7 @@ export class Peers {
     return [...this.#peers.values()].filter(({ state }) => states.includes(state))
   }
 
-  /** Those that are on the ring, in its order, from the one after this node. */
+  /** Those of the peers that are on the ring, in the ring's order, from the one after this node. */
   #ring<T extends Pick<Peer, 'id' | 'isOnRing'>>(peers: readonly T[]): T[] {
     const { self } = this.#policy
     const sorted = peers

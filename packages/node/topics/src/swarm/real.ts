@@ -1,4 +1,5 @@
-// The swarms of a real node: on libp2p, and with the machine's clock.
+// Connects the swarms (swarms.ts) to a real node: its libp2p, its LAN discovery, Mainline, and the
+// machine's clock. The test network supplies its own parts instead.
 import { steadyMs } from '@halley/clock'
 import { HalleyError } from '@halley/local-client'
 import type { Lan, Network, NodeLibp2p } from '@halley/network'
@@ -22,7 +23,8 @@ export async function realSwarms(
       network.libp2p,
       mainline === true ? undefined : mainline.bootstrap
     )
-  // Without anybody to ask, each request would wait for its timeout, and hold up a stop.
+  // A visitor that finds its peers only by mDNS or Mainline may know no node that stores topics.
+  // Its requests then fail at once. Otherwise each would wait for its timeout, and hold up a stop.
   const isAlone = (): boolean => Boolean(visitor && (mdns || mainline)) && !hasNetwork()
   const alone = (): Promise<never> =>
     Promise.reject(new HalleyError('NO_REPLICA', 'this node has no network'))

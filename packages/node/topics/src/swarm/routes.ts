@@ -1,5 +1,6 @@
-// The ways from one swarm to its peers: the node's own connections, and the paths that Mainline
-// opens.
+// Opens channels from one swarm to its peers, for dialler.ts. There are two routes: the node's own
+// libp2p connections, which may lead through a relay, and the direct UDP paths that a meeting
+// through Mainline opens (@halley/mainline/meetings).
 import type { Meeting, MeetingOptions } from '@halley/mainline/meetings'
 import type { Channel, Channels } from '@halley/network'
 import type { TopicPeer } from '../topics.ts'
@@ -11,7 +12,10 @@ export class Routes {
   readonly #begun: Promise<void> | undefined
   #meeting: Meeting | undefined
   #failure: Error | undefined
-  /** The dials through the network, which take a path if one opens first. */
+  /**
+   * A callback for each dial through libp2p that is in progress. It switches the dial to a Mainline
+   * path if one opens first.
+   */
   readonly #hopeful = new Set<() => void>()
 
   constructor(channels: Channels, meet: Meet | undefined, options: MeetingOptions) {
@@ -62,7 +66,8 @@ export class Routes {
     try {
       return await this.#channels.open(id, addresses, AbortSignal.any([signal, overtaken.signal]))
     } catch {
-      // A path that has fallen quiet may work again, too.
+      // The dial was overtaken by a path, or has failed. Even then, a path that has fallen quiet
+      // may work again.
       return await meeting.open(id, signal)
     } finally {
       this.#hopeful.delete(look)

@@ -1,4 +1,6 @@
-// A swarm's socket: a Duplex whose bytes travel in frames (wire.ts).
+// A swarm's socket: the Duplex stream that a program gets for each peer. Its bytes travel in frames
+// (wire.ts) on a channel, which moves.ts may replace at any time. Flow control is by credit. All
+// counts are running totals of the payload, plus FRAME_COST for each frame.
 //
 //   data     bytes of the program
 //   credit   how much the reader has taken. A writer is at most a window ahead, so the other frames
@@ -22,11 +24,12 @@ import { type Clock, LikeTcp, socketError } from './like-tcp.ts'
 import { Untaken } from './untaken.ts'
 import { dataFramesOf, FRAME, type Frame, HEADER_BYTES, PAYLOAD_BYTES, type Wire } from './wire.ts'
 
-/** As large as that of a stream of libp2p. */
+/** How far a writer may be ahead of the reading program: as far as on a stream of libp2p. */
 const WINDOW_BYTES = 2 ** 21
 /**
- * A fast reader credits rarely, because each frame has its cost. A slow one has to show that it is
- * still reading.
+ * When the reader sends credit. A fast reader does so every `fastBytes`, because each frame has its
+ * cost. If its last credit is `slowMs` ago, `slowBytes` suffice: a slow reader has to show that it
+ * is still reading.
  */
 const CREDIT = { fastBytes: 2 ** 19, slowBytes: 2 ** 16, slowMs: 100 }
 /**
@@ -76,11 +79,15 @@ export class Socket extends LikeTcp implements SwarmSocket {
   /** Resolves when the channels are closed, and no timer is left. */
   readonly released: Promise<void>
   readonly #parts: SocketParts
+  /** The channels for reading and for writing. They differ only during a move. */
   #in: Wire
   #out: Wire
   /** The channel of a move, until both directions use it. */
   #next: Wire | undefined
-  /** The silent channels. To abort one before the peer has resumed too would cut its socket. */
+  /**
+   * The silent channels that a resumption has replaced. They stay open until the peer has resumed
+   * too, because an earlier abort would cut its socket.
+   */
   #former: Wire[] = []
 
   /**
@@ -90,14 +97,19 @@ export class Socket extends LikeTcp implements SwarmSocket {
   #sent = 0
   #confirmed = 0
   #credit = 0
+  /** The frames for which the peer has sent no credit yet. */
   readonly #untaken = new Untaken()
   #hasEnded = false
   #isEndConfirmed = false
+  /** True for the first PUNCH_MS, in which a relayed socket sends at most EARLY_BYTES. */
   #awaitsPunch = true
   /** Continues the one write that waits. */
   #wake = (): void => {}
 
-  /** The same for the incoming direction. */
+  /**
+   * Counts of the incoming direction: what has arrived, what the program has taken, and what the
+   * peer has got credit for.
+   */
   #received = 0
   #taken = 0
   #credited = 0
@@ -110,7 +122,7 @@ export class Socket extends LikeTcp implements SwarmSocket {
   #isStarved = false
   #hasPeerEnded = false
 
-  /** Why the link is over. Undefined while it lasts. */
+  /** The error that says why the socket no longer links the two peers. Undefined while it does. */
   #over: Error | undefined
   /** Cancel the timers of a socket that is closing. */
   #cancelPatience: (() => void) | undefined
@@ -122,7 +134,8 @@ export class Socket extends LikeTcp implements SwarmSocket {
     this.#parts = parts
     this.#in = wire
     this.#out = wire
-    // Peers come and go, and must not be able to end a program that only pipes its sockets.
+    // Errors are ignored by default. Peers come and go, and must not be able to crash a program
+    // that only pipes its sockets.
     this.on('error', () => {})
     this.released = this.#readFrames()
   }
@@ -184,11 +197,13 @@ export class Socket extends LikeTcp implements SwarmSocket {
     else this.write(Buffer.alloc(0), close)
   }
 
+  /** Closes the socket to make room for another peer. */
   evict(): void {
     this.#sayBye(DROPPED, 'this node has dropped the socket for another peer')
     this.#fail()
   }
 
+  /** Ends the socket at once, without a `bye`. */
   cut(why: string): void {
     this.#setOver(why, false)
     for (const wire of [this.#in, this.#next]) wire?.abort()
@@ -212,7 +227,8 @@ export class Socket extends LikeTcp implements SwarmSocket {
         this.#out.channel.send(frame)
         await this.#out.channel.drained()
       }
-      // A program that answers what it reads gets to read the rest, and the error follows then.
+      // The link is over. If the program has been reading, the write is dropped silently, so that
+      // it can read the rest before it gets the error.
       else if (!this.readableDidRead) throw this.#over
     }
   }
@@ -230,6 +246,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
     this.#until(isDelivered).then(() => done(), done)
   }
 
+  /**
+   * Waits until the condition is met.
+   * @throws the socket's error if the link is over first
+   */
   async #until(isMet: () => boolean): Promise<void> {
     while (!isMet()) {
       if (this.#over !== undefined) throw this.#over
@@ -237,6 +257,7 @@ export class Socket extends LikeTcp implements SwarmSocket {
     }
   }
 
+  /** Sends a control frame, whose payload is a count and any further bytes. */
   #signal(type: number, count: number, ...rest: number[]): void {
     const payload = Buffer.from([...Buffer.alloc(COUNT_BYTES), ...rest])
     payload.writeUIntBE(count, 0, COUNT_BYTES)
@@ -308,6 +329,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
     return true
   }
 
+  /**
+   * The peer sends its data again from the count `start`. What has already arrived of that is
+   * skipped.
+   */
   #onResumed(start: number): boolean {
     this.#abortFormer()
     this.#repeated = { count: this.#received - start, end: this.#hasPeerEnded }
@@ -384,7 +409,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
     }
   }
 
-  /** Only a read shows that the program has had all bytes of a peer that has gone. */
+  /**
+   * If the peer has gone, the socket closes only when the program has read all its bytes. That is
+   * checked after each read.
+   */
   override read(size?: number): ReturnType<Duplex['read']> {
     const chunk = super.read(size)
     if (size === 0) return chunk
@@ -435,6 +463,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
     this.#limitClosing()
   }
 
+  /**
+   * Starts the timers that end a closing socket whose peer does not take its data. Each credit
+   * restarts the shorter one.
+   */
   #limitClosing(): void {
     const giveUp = (): void => this.cut('the peer has not taken what was written')
     this.#cancelPatience?.()
@@ -442,12 +474,16 @@ export class Socket extends LikeTcp implements SwarmSocket {
     this.#cancelDelivery ??= this.#parts.after(DELIVERY_MS, giveUp)
   }
 
-  /** A direction that is complete can still be read. */
+  /**
+   * Destroys the socket with its error. If the peer had ended its direction, the program can first
+   * read that to its end.
+   */
   #fail(): void {
     if (this.#hasPeerEnded) this.#closeWhenRead()
     else this.destroy(this.#over)
   }
 
+  /** Closes a socket whose link is over, once the program has read what has arrived. */
   #closeWhenRead(): void {
     if (!this.#hasPeerEnded) {
       const hasReadAll = this.#unread.length === 0 && (this.readableLength === 0 || this.#isStarved)
@@ -460,7 +496,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
     }
   }
 
-  /** A program that has stopped reading learns that its peer has gone all the same. */
+  /**
+   * Destroys the socket if the program reads nothing for PATIENCE_MS. So a program that has stopped
+   * reading still learns that its peer has gone.
+   */
   #limitReading(): void {
     const { after, leaving } = this.#parts
     this.#cancelReading?.()

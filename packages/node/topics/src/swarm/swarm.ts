@@ -1,5 +1,13 @@
-// One joined topic: announces, searches, dials and accepts as peers.ts decides, and hands the
-// sockets to the program.
+// One topic that this node has joined: the `Swarm` that `topics.join` returns (api.ts). It
+// announces the node, searches for peers, dials and accepts them, and hands their sockets to the
+// program.
+//
+//   peers.ts     decides whom to dial, admit and drop
+//   dialler.ts   opens a channel, and exchanges the greetings that begin a socket
+//   routes.ts    chooses between libp2p and the paths through Mainline
+//   moves.ts     moves a socket to a better channel
+//
+// Peers come from up to three sources: the topic's objects in the network, the LAN, and Mainline.
 import { EventEmitter, setMaxListeners } from 'node:events'
 import { HalleyError } from '@halley/local-client'
 import type { Channel, Channels, Lan } from '@halley/network'
@@ -20,8 +28,8 @@ export interface SwarmParts {
   readonly self: string
   readonly topics: Pick<NodeTopics, 'announce' | 'withdraw' | 'find'>
   /**
-   * A second source of peers. The swarm dials them all, because only a greeting shows who has
-   * joined.
+   * The nodes on the LAN, a second source of peers. The swarm dials them all, because only a
+   * greeting shows which have joined the topic.
    */
   readonly lan?: Pick<Lan, 'peers' | 'onPeer'>
   /** Begins to meet a topic's peers through Mainline, the third source. */
@@ -57,7 +65,7 @@ interface Link {
   readonly greeting: Greeting
 }
 
-/** A search reads this many peers of a large topic in any case. */
+/** A search asks for at least this many peers, even if `maxPeers` is smaller. */
 const SEARCH_LIMIT = 100
 /** The routine searches of all of a node's topics are at least this far apart, on average. */
 const SEARCH_SPACING_MS = 30
@@ -71,11 +79,13 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   readonly #routes: Routes
   readonly #dialler: Dialler
   readonly #moves: Moves
+  /** Numbers this node's greetings (`Greeting.count`). */
   #count = 0
   readonly #links = new Map<string, Link>()
   readonly #dials = new Map<string, AbortController>()
-  /** The sockets whose channels are not closed yet, and those that no listener has got. */
+  /** The sockets whose channels are not closed yet. */
   readonly #unreleased = new Set<Socket>()
+  /** The new sockets that wait for a listener of `peer`, by the peer's id. */
   readonly #unheard = new Map<string, [Socket, SwarmPeer]>()
 
   readonly #leaving = new AbortController()
@@ -84,8 +94,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #searches = 0
   #isAnnounced: boolean
   /**
-   * Whether a search has ended that began after the announcement. Of two peers that join at once,
-   * one finds the other by that.
+   * Whether a search has ended that began after the announcement. If two peers join at once, such a
+   * search lets at least one of them find the other.
    */
   #hasSearched: boolean
   #networkFailure: Error | undefined
@@ -103,7 +113,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       accepts,
       onChannel,
       onChange: () => this.update(),
-      // A network has relays.
+      // A missing direct path is no cause for a warning if the node has a network, which has
+      // relays.
       onWarning: (error) =>
         (Object(error).code === 'NO_DIRECT_PATH' && this.#hasNetwork) || this.#warn(error)
     })
@@ -128,7 +139,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     setMaxListeners(0, this.#leaving.signal)
     this.#isAnnounced = !settings.accept
     this.#hasSearched = !settings.dial
-    // The program need not ask for `ready`, because its error is also a warning.
+    // The program need not call `ready`, because its error is also a warning. So a rejection must
+    // not be unhandled.
     parts.awaited?.(this.#ready.promise)
     this.#ready.promise.catch(() => {})
     ;(this as EventEmitter).on('newListener', () => queueMicrotask(() => this.#emitSockets()))
@@ -154,8 +166,9 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   }
 
   /**
-   * @param how a node that stops withdraws its announcements itself, and one that crashes delivers
-   *   nothing
+   * Leaves the topic.
+   * @param how with `leave`, the announcement is withdrawn. With `stop`, the node does that itself.
+   *   With `crash`, the sockets are cut without delivering what was written
    */
   end(how: 'leave' | 'stop' | 'crash'): Promise<void> {
     if (how === 'crash') for (const socket of this.#unreleased) socket.cut('this node has crashed')
@@ -219,7 +232,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     }
     const found = await this.#parts.topics.find(secret.topic, options, note).catch(note)
     this.#peers.found('topic', found ?? [], failure === undefined, this.#parts.now())
-    // The node's other topics may have filled it. Like the announcement, `ready` outlasts that.
+    // The first searches may fail with BUSY because of the node's other topics. `ready` then keeps
+    // waiting, as it does for the announcement.
     const isPostponed = isBusy(failure) && !this.#hasSearched && this.#searches < BUSY_SEARCHES
     if (failure !== undefined && !isPostponed) this.#failed(failure)
     this.#hasSearched ||= wasAnnounced && !isPostponed
@@ -251,8 +265,9 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   }
 
   /**
-   * One source is enough. The LAN never ends its search, so it counts when it has brought a socket,
-   * or when the others have failed.
+   * Resolves or rejects `ready`, if it is time. One source that has been searched is enough. The
+   * LAN's search never ends, so the LAN counts when it has brought a socket, or when the other
+   * sources have failed.
    */
   #settleReady(): void {
     const { lan } = this.#parts
@@ -266,7 +281,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (!hasSearched && failure !== undefined && lan === undefined)
       return this.#ready.reject(failure)
     const hasMet = this.#links.size > 0 && (lan ?? mainline) !== undefined
-    // The events of the new sockets come first.
+    // `ready` resolves on the next tick, so that the events of the new sockets come first.
     if ((hasSearched || hasMet || failure !== undefined) && !this.#peers.isTrying)
       process.nextTick(this.#ready.resolve)
   }
@@ -357,8 +372,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (greeting.moves !== undefined) return this.#moves.accept(wire, greeting)
     if (greeting.isFurther) return this.#acceptFurther(wire, greeting)
     const link = this.#links.get(id)
-    // A peer dials only if it has no socket. So a greeting replaces the socket, unless it was sent
-    // before that opened.
+    // A peer dials only if it has no socket to this node. So its greeting replaces an existing
+    // socket, unless the greeting was sent before that socket opened.
     const isStale =
       link?.greeting.session === greeting.session && greeting.count <= link.greeting.count
     if (isStale || this.#refuses(id) || !this.#peers.admits(id, greeting.isOnRing))
@@ -374,14 +389,15 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #acceptFurther(wire: Wire, greeting: Greeting): void {
     const id = wire.channel.peer
     const refuse = (why: keyof typeof REFUSALS): void => this.#dialler.refuse(wire, why)
-    // The peer's answer to this node's dial may still be on its way.
+    // A peer that this node is dialling counts too, because its answer may still be in flight.
     if (!(this.#links.has(id) || this.#dials.has(id)) || this.#refuses(id))
       return refuse('stranger')
     if (this.listenerCount('socket') === 0) return refuse('deaf')
     if (this.#moves.countWith(id) > FURTHER_SOCKETS) return refuse('full')
     this.#dialler.answer(wire, this.#count)
     const socket = this.#socketOn(wire, greeting, undefined, () => {})
-    // This follows the event of the first socket, and a listener that throws interrupts nothing.
+    // On the next tick, the event follows that of the first socket, and a listener that throws
+    // interrupts nothing.
     process.nextTick(() => this.emit('socket', socket, { id, isInitiator: false }))
   }
 
@@ -409,6 +425,11 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     return socket
   }
 
+  /**
+   * Opens the first socket to a peer. If that is one too many, it drops the least recently used
+   * socket that it may.
+   * @param dialled the count of this node's greeting; undefined if the peer has dialled
+   */
   #open(wire: Wire, greeting: Greeting, dialled: number | undefined): void {
     const { now } = this.#parts
     const id = wire.channel.peer
@@ -420,7 +441,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       .opened(id, greeting.isOnRing, now())
       .map((one) => this.#links.get(one) as Link)
     spare.sort((a, b) => a.socket.usedAt - b.socket.usedAt)[0]?.socket.evict()
-    // The `close` of a socket that this one replaces comes first.
+    // The socket is emitted on the next tick, so that the `close` of a socket that it replaces
+    // comes first.
     process.nextTick(() => {
       this.#unheard.set(id, [socket, { id, isInitiator: dialled !== undefined }])
       socket.once('close', () => this.#unheard.get(id)?.[0] === socket && this.#unheard.delete(id))

@@ -1,5 +1,5 @@
-// The swarms of one node. It checks the options of `join`, and leads each incoming channel to the
-// swarm that its greeting names.
+// All swarms of one node, one for each topic that it has joined (swarm.ts). This checks the options
+// of `topics.join`, and leads each incoming channel to the swarm that its greeting names.
 
 import type { OptionNames } from '@halley/basics/spelling'
 import { HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
@@ -18,12 +18,15 @@ const OPTIONS: OptionNames<SwarmOptions> = {
   accept: true,
   refuse: true
 }
-/** The nearest spelling would suggest the opposite role. */
+/**
+ * Hyperswarm's options, each with ours. They get their own message, because the general one
+ * suggests the nearest spelling, which would be the opposite role.
+ */
 const OF_HYPERSWARM = { server: 'accept', client: 'dial', firewall: 'refuse' }
 
 /**
- * The most channels that wait for a greeting. Beyond it the oldest goes: an honest greeting arrives
- * with its channel, so it is never crowded out.
+ * The most channels that wait for a greeting. Beyond it, the oldest is aborted. An honest greeting
+ * arrives together with its channel, so it is never crowded out.
  */
 const UNGREETED = 1_024
 
@@ -32,7 +35,7 @@ export class Swarms {
   readonly #listening: Promise<void>
   /** By the topic that they announce. */
   readonly #joined = new Map<string, JoinedSwarm>()
-  /** Also those that are leaving. */
+  /** All swarms, including those that are leaving. */
   readonly #all = new Set<JoinedSwarm>()
   readonly #ungreeted = new Set<Wire>()
   #isStopped = false

@@ -1,5 +1,6 @@
-// The data frames that a socket's peer has yet to take. They are sent again if the socket resumes
-// on another channel.
+// The retransmission buffer of a swarm's socket (socket.ts): the data frames that were sent, and
+// that the peer's program has not taken yet. They are sent again if the socket resumes on another
+// channel. A count is a position in the socket's data, as socket.ts counts it.
 import { HEADER_BYTES, PAYLOAD_BYTES } from './wire.ts'
 
 const FULL_BYTES = HEADER_BYTES + PAYLOAD_BYTES
@@ -10,12 +11,12 @@ export class Untaken {
   readonly #frames: { readonly frame: Buffer; readonly end: number }[] = []
 
   /**
-   * Full frames that were taken. New buffers for a long transfer would make V8 collect its whole
-   * heap again and again.
+   * The buffers of full frames that the peer has taken, for reuse. New buffers for a long transfer
+   * would make V8 collect its whole heap again and again.
    */
   #spare: WeakRef<Buffer[]> | undefined
 
-  /** Room for a frame. */
+  /** Returns a buffer for a frame, a reused one if possible. */
   readonly allocate = (bytes: number): Buffer =>
     (bytes === FULL_BYTES && this.#spare?.deref()?.pop()) || Buffer.allocUnsafe(bytes)
 
@@ -28,6 +29,7 @@ export class Untaken {
     this.#frames.push({ frame, end })
   }
 
+  /** Drops the frames that end at or before this count. */
   dropUpTo(count: number): void {
     const kept = this.#frames.findIndex(({ end }) => end > count)
     const spare = this.#spare?.deref() ?? []

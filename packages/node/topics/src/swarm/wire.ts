@@ -1,5 +1,6 @@
-// Frames on a channel: one byte for the type, three for the length, and the payload. socket.ts and
-// greeting.ts say what they mean.
+// Reads and writes frames on a channel, which is a stream of bytes to one peer of a swarm. A frame
+// is one byte for the type, three for the length, and the payload. socket.ts and greeting.ts say
+// what the types mean.
 import type { Channel } from '@halley/network'
 
 export const FRAME = {
@@ -23,10 +24,13 @@ export interface Frame {
 export const PAYLOAD_BYTES = 2 ** 16
 export const HEADER_BYTES = 4
 
-/** Fewer bytes are copied, because a view keeps its whole chunk alive. */
+/**
+ * A piece of a payload is a view of the received chunk if it has at least this size. A smaller one
+ * is copied, because a view keeps its whole chunk in memory.
+ */
 const VIEW_BYTES = 2 ** 14
 
-/** A peer that has proved nothing yet may make this node hold only its greeting. */
+/** The most unread bytes from a peer that has proved nothing yet: room for its greeting. */
 export const GREETING_BYTES = 1024
 
 /** Calls `then` after some milliseconds. Returns a function that cancels this. */
@@ -89,7 +93,7 @@ export class Wire {
     this.channel.send(frameOf(type, [payload]))
   }
 
-  /** Undefined after the last whole frame. Only one call may be pending. */
+  /** The next frame, or undefined once the channel has ended. Only one call may be pending. */
   async next(): Promise<Frame | undefined> {
     if (this.#unreadBytes < HEADER_BYTES && !(await this.#awaits(HEADER_BYTES))) return undefined
     const header = this.#take(HEADER_BYTES)
