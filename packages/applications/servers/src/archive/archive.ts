@@ -1,6 +1,9 @@
 // Stores the content of files in a Halley network, split into pieces. Any node can read and write
-// them. catalog.ts gives them names. An upload is a string that says where a file's pieces are:
-// `ID.BYTES.ALTERNATIVE_KEYS`, the last being how many extra keys a piece may have.
+// them. catalog.ts gives the files names.
+//
+// An upload is a string that says where a file's pieces are: `ID.BYTES.ALTERNATIVE_KEYS`. A piece
+// whose nodes are full is stored under an alternative key, and the last number is the most such
+// keys that any piece of the file has needed.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
@@ -68,8 +71,8 @@ export class Archive {
   }
 
   /**
-   * The bytes from `start` up to `end`, which is not included. Waits for the first, so that a
-   * client can still be told of an error.
+   * A stream of the bytes from `start` up to `end`, which is not included. Resolves when the first
+   * piece has been read, so that a client can still be told of an error.
    */
   async read(upload: string, start = 0, end = sizeOf(upload)): Promise<Readable> {
     const readPiece = (at: number) => {

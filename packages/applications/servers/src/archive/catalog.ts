@@ -23,7 +23,10 @@ const SHARED_FILE = await readObject(new URL('./shared-file.ts', import.meta.url
  */
 const NOT_ADDED = /^(FILE_EXISTS|NOT_FOUND|NOT_OWNER|ROWS_FULL|STORAGE_EXCEEDED)$/
 
-/** A repository as one client sees it. Its methods throw NOT_FOUND and NOT_OWNER. */
+/**
+ * A repository as one client sees it. Its methods throw NOT_FOUND, and NOT_OWNER if another client
+ * has created it.
+ */
 export type OpenRepository = Awaited<ReturnType<Catalog['open']>>
 
 export class Catalog {
@@ -41,8 +44,10 @@ export class Catalog {
   }
 
   /**
-   * @param path the repository's: it ends with a slash, or is empty
-   * @param secret proves the owner (rest.ts)
+   * Opens a restic repository, and first migrates it if it has the earlier format.
+   * @param path the repository's path, which ends with a slash or is empty
+   * @param secret identifies the client; only the one that created a repository may use it
+   *   (rest.ts)
    */
   async open(path: string, secret: string) {
     const own = this.#repositories.of(`/${path}`)
@@ -68,19 +73,28 @@ export class Catalog {
     }
   }
 
-  /** The upload of a file that is named by its hash. It may be in a folder (../old-data). */
+  /**
+   * The upload of a file that is named by its hash. It may still be in the earlier format
+   * (../old-data/archive-folders.ts).
+   */
   async find(hash: string): Promise<string | undefined> {
     return (await this.#files.of(hash).find()) ?? findInFolder(this.#node, hash)
   }
 
-  /** @returns whether the file is new */
+  /**
+   * Records that a client has stored a file that is named by its hash.
+   * @returns whether the file is new. If not, the upload is deleted
+   */
   async keep(hash: string, secret: string, upload: string): Promise<boolean> {
     const isNew = (await this.#files.of(hash).keep(secret, upload)) === upload
     if (!isNew) await this.#archive.discard(upload)
     return isNew
   }
 
-  /** @throws NOT_FOUND, NOT_OWNER */
+  /**
+   * Ends a client's use of such a file, and deletes it if no other client has stored it.
+   * @throws NOT_FOUND, NOT_OWNER
+   */
   async release(hash: string, secret: string): Promise<void> {
     const old = await releaseFolder(this.#node, hash, secret)
     await this.#archive.discard(...old)

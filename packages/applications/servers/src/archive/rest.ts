@@ -1,8 +1,9 @@
 // The archive's HTTP front end: restic's REST protocol (https://restic.readthedocs.io, "REST
 // Backend"), and plain files for curl and web pages. A user is identified by the Authorization
-// header, whatever that contains. What is stored without it belongs to everybody. The `Archive`
-// stores contents, and returns an upload for each: a string that says where its pieces are. The
-// `Catalog` maps the names of files to uploads.
+// header, whatever that contains. What is stored without that header belongs to everybody.
+//
+// The `Archive` stores contents, and returns an upload for each: a string that says where its
+// pieces are. The `Catalog` maps the names of files to uploads.
 import { createHash, scrypt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -45,8 +46,8 @@ export const STATUSES = {
 }
 
 /**
- * For each Authorization header, the secret that proves ownership of what was created with it. The
- * slow hash hinders guessing.
+ * Cache of the secret that is derived from each Authorization header. It proves who has created a
+ * repository or stored a file. The slow hash hinders guessing.
  */
 const secrets = new LRUCache<string, Promise<Buffer>>({
   max: 1_000,
@@ -72,7 +73,7 @@ export class Rest {
     const { method = '', headers } = request
     const [path = '', query] = (request.url ?? '').split('?')
     if (path.length > PATH_BYTES) throw new HttpError(414, 'the path is too long')
-    // A part of a file would become a file of its own.
+    // Partial uploads are refused, because the part would be stored as if it were the whole file.
     if (headers['content-range'] !== undefined)
       throw new HttpError(400, 'a file has to be sent as a whole')
     if (headers.origin !== undefined && !headers.origin.endsWith(`://${hostOf(request)}`))
@@ -91,8 +92,9 @@ export class Rest {
     const secret =
       authorization === undefined ? '' : (await secrets.memo(authorization)).toString('hex')
     if (method === 'PUT') return this.#store(response, secret, path)
-    // A repository may have the name of a type, such as `data`. Types are only listed, never
-    // created or deleted.
+    // A repository may have the name of a type, such as `data`. The directory of a type is only
+    // listed, never created or deleted. So with any method but GET, a path that ends with a slash
+    // is a whole repository.
     const isWhole = method !== 'GET' && path.endsWith('/')
     const [, repository, config, type = config, name = config] =
       (isWhole ? DIRECTORY : REPOSITORY).exec(path) ?? []
@@ -148,8 +150,8 @@ export class Rest {
   }
 
   /**
-   * A file that exists is accepted again if it has the same bytes. A client that got no response
-   * retries, and at a machine that only appends it cannot delete the file first.
+   * Adds a file to a repository. A file that exists is accepted again if it has the same bytes. A
+   * client that got no response retries, and with `--append-only` it cannot delete the file first.
    */
   async #add(
     response: ServerResponse,

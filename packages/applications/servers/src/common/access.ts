@@ -1,5 +1,5 @@
-// Who may use an application. The operator lists that in the file of --users; without one,
-// everybody may do everything.
+// Decides who may use an application of `halley serve`. The operator lists that in the file of
+// `--users`, with lines like those below. Without the file, everybody may do everything.
 //
 //   write ann:PASSWORD          `write` includes `read`
 //   write:bob/ bob:PASSWORD     only the names that begin with this: repositories, topics and so on
@@ -31,6 +31,7 @@ export class Access {
   #users = new Map<string, User>()
   #everybody: readonly Grant[] = [{ right: 'write', prefix: '' }]
   #firstPasswords = new Map<string, string>()
+  /** The checks of `abortUnless`, which run again when the list changes. */
   readonly #reviews = new Set<() => void>()
 
   /** Replaces the list. @throws Error that names the wrong line, without quoting it */
@@ -108,8 +109,9 @@ export class Access {
   }
 
   /**
-   * The credentials from which the key to a client's repositories and names is derived: its own, or
-   * else its user's first ones.
+   * The Authorization header from which the key to a client's repositories and names is derived.
+   * That is the client's own header, unless its user has a `first` line. Then it is the header with
+   * that first password.
    * @throws HttpError 401 for a password that was replaced, even where everybody may write
    */
   ownerOf({ authorization }: IncomingMessage['headers']): string | undefined {

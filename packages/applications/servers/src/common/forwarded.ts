@@ -2,9 +2,9 @@
 // neither, and the proxy says so in headers. Any client can send these too, so an address is taken
 // only from the proxies that the operator has listed with `--http-proxy`.
 //
-// A client that lies about the protocol or the host only spoils its own links, as it can with
-// `Host`. So unless the operator has listed proxies, or the connection itself has TLS, these two
-// are taken from anybody.
+// The protocol and the host are treated more leniently. A client that lies about them only spoils
+// its own links, as it can with `Host`. So they are taken from anybody, unless the operator has
+// listed proxies, or the connection itself has TLS.
 import type { IncomingMessage } from 'node:http'
 import {
   clientBehind,

@@ -1,5 +1,6 @@
-// Code shared by the example applications' front ends: addresses, instances of classes, and retries
-// for transient errors. http.ts has what their servers share, and serving.ts starts and stops them.
+// Helpers for the applications' front ends, the code that turns a client's protocol into requests
+// to Halley: addresses, instances of classes, and retries for transient errors. http.ts has what
+// their HTTP servers share, and serving.ts starts and stops them.
 import { hash, randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,7 +20,7 @@ import {
 const READY_MS = 200
 const READY_WITHIN_MS = 20_000
 
-/** About 40 s in total. A dead node is replaced within 20 s. */
+/** The most attempts of `retried`: about 40 s in total. A dead node is replaced within 20 s. */
 const ATTEMPTS = 15
 const FIRST_PAUSE_MS = 200
 const LONGEST_PAUSE_MS = 4_000
@@ -82,7 +83,8 @@ export class Instances<T> {
       const idempotencyKey = randomUUID()
       let attempts = 0
       return retried(async () => {
-        // The nodes store the response to a read, unless they know that it is a first attempt.
+        // `elapsedMs: 0` tells the nodes that this is a first attempt. Without it, they would store
+        // the response even of a read.
         const options = { idempotencyKey, ...(attempts++ === 0 && { elapsedMs: 0 }) }
         return this.#node.object(this.#name, id, options)[method]?.(...args)
       })
@@ -103,9 +105,9 @@ export class Instances<T> {
 }
 
 /**
- * On an open network only the node that first deployed a class may deploy it again. The other front
- * ends use its class if that has their code. Other code may be a stranger's, and calls would give
- * it the users' secrets.
+ * Deploys a class, or else uses the one that another node has deployed. On an open network, only
+ * the node that first deployed a class may deploy it again. Its class is used only if it has this
+ * same code. Other code may be a stranger's, and calls would give it the users' secrets.
  */
 async function deployOrShare({ classes }: ClassNode, name: string, code: string): Promise<void> {
   try {

@@ -10,8 +10,8 @@ import type { HalleyError } from 'halley-dht'
 export const UNBUFFERED = { 'x-accel-buffering': 'no' }
 
 /**
- * A connection is not read while this many pipelined requests wait on it. Those that have come with
- * the same read are still added.
+ * A connection is not read while this many pipelined requests wait on it. Requests that have
+ * already been read are still added.
  */
 const PIPELINED = 1_024
 
@@ -136,8 +136,8 @@ export function bodyOf(
 }
 
 /**
- * The bytes that a `Range` header asks for, without `end`. Undefined if everything is sent, as it
- * is for several ranges.
+ * The bytes that a `Range` header asks for, from `start` up to `end`, which is not included.
+ * Undefined if the whole body is to be sent, as it is for several ranges.
  */
 export function rangeOf(range: string | undefined, size: number) {
   const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(range ?? '') ?? []

@@ -1,5 +1,5 @@
-// The UDP ports of the servers. Whatever they send to a client leaves from the address that the
-// client has asked.
+// Opens the UDP ports of the applications. Whatever a port sends to a client leaves from the
+// address to which that client has sent, even on a machine with several addresses.
 import { listenUdp, type UdpListener, type UdpReceiver } from '@halley/network/udp'
 
 /** @param signal closes the port */

@@ -1,7 +1,8 @@
 // Migrates the archive's restic repositories from the format of earlier versions of this
 // application. Those had no rows, and spread a repository over 321 always-writable objects, called
-// folders. A repository moves into rows (repository.ts) when its owner first uses it. A plain file,
-// which is named by its hash, stays in its folder until its owner deletes it.
+// folders. A repository moves into rows (../archive/repository.ts) when its user first opens it. A
+// plain file, which is named by its hash, stays in its folder until the user who stored it deletes
+// it.
 import { createHash } from 'node:crypto'
 import { HalleyError, type HalleyNode, type Remote } from 'halley-dht'
 import { each } from '../archive/archive.ts'
@@ -10,7 +11,10 @@ import { retried, valueAt } from '../common/front-end.ts'
 
 export type FolderNode = Pick<HalleyNode, 'get' | 'delete'>
 
-/** The hash of the owner's secret, and the upload of each name. */
+/**
+ * `owner` is the hash of the secret of the user who created the folder. `files` has the upload of
+ * each name.
+ */
 type Folder = { readonly owner: string; readonly files: Record<string, string> }
 
 const DIGITS = [...'0123456789abcdef']
@@ -51,7 +55,7 @@ export async function findInFolder(node: FolderNode, hash: string): Promise<stri
 }
 
 /**
- * Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer
+ * Deletes the folder of a file if this user has created it. Returns the uploads that are no longer
  * needed.
  */
 export async function releaseFolder(

@@ -1,7 +1,7 @@
 // Migrates topics from the format of earlier versions of this application. Those had no rows: an
 // always-writable object held a topic's latest messages, and older ones were in separate values,
-// called shelves. The messages move into rows (topic.ts) when a machine first uses the topic. The
-// old values expire by themselves.
+// called shelves. The messages move into rows (../topics/topic.ts) when a machine first uses the
+// topic. The old values expire by themselves.
 import type { HalleyNode, Remote } from 'halley-dht'
 import { retried, valueAt } from '../common/front-end.ts'
 import type Topic from '../topics/topic.ts'

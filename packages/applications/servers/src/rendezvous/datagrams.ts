@@ -2,10 +2,10 @@
 // for a name to an unmodified local program, from one socket for each caller, and forwards the
 // program's answers. ports.ts is the caller's side, and links.ts the direct path between them.
 //
-// Without that path, packets travel through the name's object, a trigger: `cast` sends it a
-// datagram, and `signal` a packet without data. A packet with a content `type` is the body of a
-// request. An `offer` has the addresses and the key of one end of a link. A session is one caller's
-// exchange with the program.
+// Without that path, packets travel through the object that stands for the name, a trigger
+// (triggers.ts). `cast` sends it a datagram, and `signal` sends it a packet without data. A packet
+// with a content `type` is the body of an HTTP request. An `offer` has the addresses and the key of
+// one end of a link. A session is one caller's exchange with the program.
 
 import { randomUUID } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
@@ -16,7 +16,7 @@ import { ID_BYTES, LARGEST, Sessions } from './sessions.ts'
 import type { Packet } from './trigger.aso.ts'
 import type { Triggers } from './triggers.ts'
 
-/** The ports of callers to which one listener keeps links. */
+/** The most callers' ports to which one listener keeps links. */
 const CALLERS = 1_000
 /**
  * A datagram that begins so many sessions within a second is assumed to be in a forwarding loop.

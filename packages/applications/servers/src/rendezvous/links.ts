@@ -4,9 +4,10 @@
 // addresses, which succeeds if one end can reach the other. Otherwise both register at a relay
 // (relays.ts), and greet each other there. A path lasts while the offers continue.
 //
-// A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and
-// body under AES-GCM with the offer's key. A caller's end or a relay's draws that key. An end that
-// takes up its offer is constructed with the same key, so one key serves both directions.
+// A frame has the receiver's id, the sender's id and a counter, 6 bytes each. Its kind and body
+// follow, encrypted with AES-GCM. The caller's end of a link, or the relay's, creates the key and
+// puts it into its offer. An end that accepts the offer uses the same key, so one key serves both
+// directions.
 //
 // A datagram that would not fit the narrowest path travels in parts, because many paths drop IP
 // fragments. Its parts have consecutive counters, and begin with their index and their number.
@@ -80,8 +81,8 @@ export class Links {
   #socket!: UdpListener
 
   /**
-   * Takes the port of the HTTP server, which an operator can open in a firewall, or any other if
-   * that is taken.
+   * Opens the UDP port with the number of the HTTP server's port, which an operator can open in a
+   * firewall. If that is in use, it opens any other.
    */
   async bind({ address, port }: Address, stopping: AbortSignal): Promise<void> {
     const serve = (port: number) =>

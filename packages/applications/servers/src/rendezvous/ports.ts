@@ -45,7 +45,11 @@ export class Ports {
     this.#stopping = stopping
   }
 
-  /** @param opener who may close it again @returns the port */
+  /**
+   * Opens a UDP port that forwards to a name.
+   * @param opener identifies the client that may close it again
+   * @returns the port
+   */
   async open(name: string, opener: string, at: Address, closing: AbortController): Promise<number> {
     const from = await this.#inbox.name()
     if (this.#open.size >= PORTS)
@@ -81,7 +85,7 @@ export class Ports {
           socket.send(answer.data, { ip: sender.address, port: sender.port })
         })
         const give = (data: Uint8Array) => {
-          // The link serves only if it reaches all listeners.
+          // The link is used only if it reaches all listeners.
           if (listeners > 0 && link.reached === listeners) link.send(bytes, data)
           else this.#triggers.cast(name, { data, from, id, offer })
         }

@@ -41,8 +41,8 @@ export class Relays {
   }
 
   /**
-   * Acts as a relay whenever the Halley node is one (`--relay`). It has a byte limit of its own, of
-   * the same size as the node's (`--relay-bytes`).
+   * Acts as a relay for links whenever the Halley node is a relay (`--relay`). This has a byte
+   * limit of its own, of the same size as the node's (`--relay-bytes`).
    */
   async serve(
     node: Pick<HalleyNode, 'status'>,
@@ -85,7 +85,8 @@ export class Relays {
       else if (listening === undefined) {
         listening = new AbortController()
         answer(AbortSignal.any([listening.signal, stopping]))
-          // A name takes only so many listeners, and that many relays are enough.
+          // The name refuses listeners beyond its limit. That error is ignored, because so many
+          // relays are enough.
           .catch(
             (error: HalleyError) => error.code === 'HANDLER_THREW' || reportUnlessTransient(error)
           )

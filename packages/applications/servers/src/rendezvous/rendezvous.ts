@@ -1,5 +1,6 @@
-// The rendezvous HTTP front end. Anybody can send to a name, and the packet reaches whoever listens
-// to it, wherever they currently are.
+// The HTTP front end of the application `rendezvous`. Anybody can send to a name, and the packet
+// reaches whoever listens to it, wherever they currently are. The owner of a name is whoever first
+// listened to it with a password.
 //
 //   Triggers    sends to names and listens to them; each name is an object
 //   Inbox       the name at which this machine gets its answers
@@ -144,8 +145,8 @@ export class Rendezvous {
   }
 
   /**
-   * Takes the next packets while earlier ones are being delivered, because the name's object has
-   * room for only a few.
+   * Delivers packets to a program. It takes the next packets while earlier ones are being
+   * delivered, because the name's object has room for only a few.
    */
   async #forward(
     packets: AsyncIterable<Packet>,
@@ -187,6 +188,7 @@ export class Rendezvous {
   }
 }
 
+/** Returns a function that posts each packet to a program's HTTP server. */
 function poster(program: Address, path: string): (packet: Packet) => Promise<void> {
   let posts = 0
   return async (packet) => {

@@ -1,8 +1,10 @@
 // The client side of trigger.aso.ts: sends packets to names in a Halley network, and listens for
 // them. Both ends may move, or be behind a router: only their nodes need a connection.
-// Each name is an object, a trigger, which passes packets on to the listeners that poll it. A port
-// is a local UDP port that forwards datagrams to a name. Requests carry `since`, the time when
-// their port or listener began. They get the answer `removed` if the name was removed after that.
+//
+// Each name is an object, a trigger, which passes packets on to the listeners that poll it. Its
+// owner is whoever first listened to it with a password, from which a key is derived. A port is a
+// local UDP port that forwards datagrams to a name. Requests carry `since`, the time when their
+// port or listener began. They get the answer `removed` if the name was removed after that.
 import { createPrivateKey, type KeyObject, randomBytes, scryptSync, sign } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
@@ -39,8 +41,8 @@ const KEY_START = Buffer.from('302e020100300506032b657004220420', 'hex')
 const code = await readObject(new URL('./trigger.aso.ts', import.meta.url))
 
 /**
- * The number of listeners that a packet went to; or that one has no room for it; or that the name
- * was removed since.
+ * The result of a send: the number of listeners that the packet went to, `full` if a listener has
+ * no room for it, or `removed` if the name was removed since the sender's port opened.
  */
 export type Sent = number | 'full' | 'removed'
 type Polled = Packet[] | 'removed'

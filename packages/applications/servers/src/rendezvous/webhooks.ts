@@ -34,8 +34,9 @@ const RECEIPTS_MS = 15_000
 /** The longest pause before a packet is offered again to a listener that had no room. */
 const PAUSE_MS = 100
 /**
- * The queues of one name, in each of which one packet is retried at a time. A whole burst would
- * leave the name's object no time for its listeners.
+ * Packets that found a listener without room are retried in this many queues for each name, one
+ * packet at a time in each. Retrying a whole burst at once would leave the name's object no time
+ * for its listeners.
  */
 const QUEUES = 4
 /** How many names are remembered to have had listeners, and for how long. */
@@ -83,8 +84,8 @@ export class Webhooks {
   }
 
   /**
-   * Delivers a packet, and tells its sender how that went, if it waits for that. A receipt is
-   * empty, or names the failure.
+   * Delivers a packet at a listener, and sends a receipt if the packet's sender waits for one. A
+   * receipt is empty after a success, and otherwise names the failure.
    */
   async confirm({ type, from, id }: Packet, deliver: () => unknown): Promise<void> {
     const failure = await Promise.resolve()
@@ -100,9 +101,9 @@ export class Webhooks {
   }
 
   /**
-   * Only the node that runs a name's object knows its listeners. If that node is slow, another one
-   * answers, and finds none until they poll again. So if a name had listeners a moment ago, the
-   * send is retried for as long as a poll takes.
+   * Sends a packet, and retries for as long as a poll takes if a name that had listeners a moment
+   * ago seems to have none. Only the node that runs a name's object knows its listeners. If that
+   * node is slow, another one answers, and finds none until they poll again.
    */
   async #reach(name: string, packet: Packet, late: AbortSignal): Promise<Sent> {
     const polled = AbortSignal.timeout(WAIT_MS + 1_000)
@@ -180,7 +181,7 @@ export async function post(
   // Node.js garbles a Content-Disposition if it knows the length before that, as it would from
   // `end(data)`.
   asking.setHeader('content-length', data.length).write(data)
-  // The sender is a stranger, and the error would name the listener's address.
+  // The original error would reveal the listener's address to the sender, who is a stranger.
   const [answer] = (await once(asking.end(), 'response').catch(({ code }) => {
     throw new Error(`the program does not answer (${code})`)
   })) as [IncomingMessage]

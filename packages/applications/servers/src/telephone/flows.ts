@@ -16,11 +16,13 @@ export class Flows {
     this.#sockets = sockets
   }
 
+  /** The URI of a flow that leads to this phone. */
   to(party: Party): string {
     const name = Buffer.from(nameOf(party)).toString('hex')
     return this.#uri(`${name}.${this.#sign(name)}`, party.protocol)
   }
 
+  /** The URI of a passage for the request's call. */
   passage(request: Message, protocol: Protocol): string {
     return this.#uri(this.#sign(`call ${request.get('Call-ID')}`), protocol)
   }
@@ -37,8 +39,8 @@ export class Flows {
 
   /**
    * Removes the routes that name this proxy from a request (RFC 3261, section 16.4), and returns
-   * them. A request goes to its first route, so a host name there is one of ours: a phone may know
-   * it from an SRV record, or from a DNS server that we do not ask.
+   * them. A request is sent to its first route, so a host name there is assumed to be ours: a phone
+   * may know it from an SRV record, or from a DNS server that we do not ask.
    */
   take(request: Message): Uri[] {
     const routes = request.all('Route')

@@ -108,8 +108,8 @@ export class Message {
   }
 
   /**
-   * The ACK of an error response, or the CANCEL, of this request. The same `Via` shows what it
-   * belongs to.
+   * Creates the CANCEL of this request, or the ACK of an error response to it. Both repeat the
+   * request's `Via`, which shows what they belong to.
    */
   follow(method: 'ACK' | 'CANCEL', to: string): Message {
     const kept = this.#headers.filter(([name]) =>

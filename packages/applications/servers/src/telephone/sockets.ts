@@ -103,8 +103,8 @@ export class Sockets {
   }
 
   /**
-   * Takes the server's new connections, and gives back those that `isServers` recognises by their
-   * first bytes.
+   * Intercepts the HTTP server's new connections. Those that `isServers` recognises by their first
+   * bytes go back to that server, and the others are read as SIP.
    */
   #share(event: string, protocol: Protocol, isServers: (first: Buffer) => boolean): void {
     const [giveBack] = this.#server.listeners(event)
@@ -153,7 +153,10 @@ export class Sockets {
     })
   }
 
-  /** Messages that wait for a connection share it, and so keep their order. */
+  /**
+   * Connects to a party. Messages that wait for the same connection share one dial, and so keep
+   * their order.
+   */
   #connect(to: Party): Promise<Socket> {
     const name = nameOf(to)
     const connecting =

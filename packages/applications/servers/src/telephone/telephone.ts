@@ -21,11 +21,11 @@ import type { Users } from './users.ts'
  */
 const REGISTERING = 32
 const WAITING = 5_000
-/** Phones that are turned away come back spread over so many seconds. */
+/** A phone that is turned away is told to retry after a random time of up to this many seconds. */
 const RETRY_WITHIN = 60
 /**
- * Phones show these as an identity that the proxy vouches for (RFC 3325), so none is taken from a
- * phone.
+ * Headers that are removed from every message that is forwarded. Phones show them as an identity
+ * that the proxy vouches for (RFC 3325), and the sender could have forged them.
  */
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
@@ -173,8 +173,9 @@ export class Telephone {
   }
 
   /**
-   * Makes the copy for a UDP target that may also accept TCP. A phone behind a flow can only be
-   * reached as it has registered.
+   * Returns a function that makes a TCP copy of the request, in case a long datagram gets no
+   * response (transactions.ts). Undefined unless the target is reached by UDP and without a flow: a
+   * phone behind a flow can only be reached as it has registered.
    */
   #byTcp(asked: ServerTransaction, target: Target): (() => Message) | undefined {
     if (target.party.protocol !== 'UDP' || target.isFlow) return undefined

@@ -15,7 +15,10 @@ const RINGING_MS = 185_000
  * fragments.
  */
 const DATAGRAM_BYTES = 1_232
-/** How long such a datagram and its first retransmission may stay unanswered. */
+/**
+ * How long such a datagram may stay unanswered before the request is also sent by TCP: time for one
+ * retransmission.
+ */
 const FALLBACK_MS = 2 * RESEND_MS
 
 /** @param reasons the values of the CANCEL's `Reason` header (RFC 3326) */

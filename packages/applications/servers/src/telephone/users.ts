@@ -9,7 +9,10 @@ import type { Change, User } from './location.aso.ts'
 import { asUtf8, type Message, unquoted } from './message.ts'
 import { SipError } from './transactions.ts'
 
-/** Part of each stored password, so it never changes. */
+/**
+ * The realm of digest authentication. It is part of each stored password hash, so it must never
+ * change.
+ */
 const REALM = 'halley'
 /** How long a challenge stays valid. */
 const CHALLENGE_MS = 300_000
@@ -40,13 +43,14 @@ export class Users {
     if (users.length === 0) return undefined
     const digest = users.findLast((user) => user.digest !== '')?.digest ?? ''
     const contacts = Object.assign({}, ...users.map((user) => user.contacts))
-    // Registrations outlast the right to register.
+    // A user who has lost the right to register may still have stored registrations, which are
+    // ignored.
     return { digest, contacts: this.#access.allows(name, 'write', name) ? contacts : {} }
   }
 
   /**
-   * The user, with the password that it takes to register (`write`) or to call (`read`) under the
-   * name. The operator's list comes first.
+   * The user, with the hash of the password that is needed to register (`write`) or to call
+   * (`read`) under the name. A password in the operator's list takes precedence over a stored one.
    */
   async #readFor(right: Right, name: string): Promise<User | undefined> {
     const listed = this.#access.passwordOf(name)

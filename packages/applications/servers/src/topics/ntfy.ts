@@ -350,7 +350,7 @@ export class Ntfy {
       }
       return write(notice, position())
     }
-    // One at a time, or they would pile up for a client that does not read.
+    // Only one keepalive is sent at a time, or they would pile up for a client that does not read.
     let isKeepaliveUnsent = false
     const keepalive = setInterval(() => {
       if (isKeepaliveUnsent) return

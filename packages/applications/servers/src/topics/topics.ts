@@ -78,15 +78,16 @@ export class Topics {
       'recent',
       signal
     )) {
-      // A reader that has begun waits for the network. A new one is better told to try another
-      // machine.
+      // After an error, a reader that has already begun keeps waiting for the network. A new reader
+      // gets the error, so that it can try another machine.
       if (error !== undefined && position === undefined) throw error
       if (error !== undefined) continue
       let after: string = position ?? (await startOf(topic, since, recent))
       // The watch reports only the latest messages. If they do not reach back to `after`, the topic
       // is read page by page.
       const isCovered = (recent[0]?.id ?? '') <= after
-      // A slow reader of a busy topic would never get to an end that moves.
+      // The end is fixed before the reading begins. Otherwise a slow reader of a busy topic would
+      // never reach it.
       const end = (isCovered ? recent : await topic.recent()).at(-1)?.id ?? ''
       for (let hasMore = true; hasMore;) {
         const entries = isCovered
@@ -135,7 +136,8 @@ async function startOf(
   // No two messages of a topic have the same time.
   if (since === 'latest') return last && idAt(timeOf(last) - 1)
   if (typeof since === 'number') return idAt(since - 1)
-  // The other ids are those of other topics, or of messages that are gone.
+  // A reader of several topics gives the ids of all of them. Those that this topic does not know
+  // are of other topics, or of messages that are gone.
   const known = since.length === 1 ? [] : await topic.known([...since])
   return (known.length > 0 ? known : since).toSorted().at(-1) ?? ''
 }

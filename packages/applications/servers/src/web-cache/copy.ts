@@ -1,5 +1,5 @@
-// A page in this proxy's memory, and how a client is answered from it: in whole, with a range, or
-// with 304.
+// A cached page in this proxy's memory (pages.ts), and how a client is answered from it: in whole,
+// with a range, or with 304.
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { rangeOf } from '../common/http.ts'
 import { dateOf, type Fields, field, only, without } from './fields.ts'
@@ -31,7 +31,11 @@ export class Copy {
     this.#fields = without(policy.head.fields, /^(?:age|content-length)$/)
   }
 
-  /** @param how for `Cache-Status` (RFC 9211) @param own further fields for this client only */
+  /**
+   * Answers a client from this copy.
+   * @param how for `Cache-Status` (RFC 9211)
+   * @param own further fields for this client only
+   */
   send(
     { headers, method }: IncomingMessage,
     response: ServerResponse,

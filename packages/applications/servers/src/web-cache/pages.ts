@@ -1,6 +1,6 @@
-// The pages of one site as this proxy knows them: those in its memory, those that all proxies share
-// (shelves.ts), and which of them were purged or changed. The network is only ever a shortcut. If
-// it fails or is slow, a page counts as unknown, and the site is asked.
+// The cached pages of one site, for web-cache.ts: those in this proxy's memory, those that all
+// proxies share (shelves.ts), and which of them were purged or changed. The Halley network is only
+// ever a shortcut. If it fails or is slow, a page counts as unknown, and the site is asked.
 //
 // All proxies watch two objects of the site, which make copies invalid:
 //
@@ -33,7 +33,7 @@ const FIND_MS = 2_000
 export const FETCH_MS = 5_000
 /** How long a client waits for a purge, by default. */
 export const PURGE_MS = 5_000
-/** After a failure the network is left alone for this long. */
+/** After a failed request, the network is not used for this long. */
 const REST_MS = 5_000
 
 /**
@@ -265,6 +265,7 @@ export class Pages {
     this.#copies.delete(this.#paths.get(page) ?? '')
   }
 
+  /** Notes that any page may have changed, up to this count of changes. */
   #doubt(until: number): void {
     this.#unsureUntil = Math.max(this.#unsureUntil, until)
   }
@@ -361,8 +362,8 @@ function shortHash(path: string): string {
 }
 
 /**
- * Releases with different code may have created a list on both sides of a partition. Updates go to
- * its last sibling.
+ * The value of a watched list, from its last sibling if it has several. Releases with different
+ * code may have created the list on both sides of a partition, and updates go to the last sibling.
  */
 function listOf<List>(state: GetResult<List>): List | undefined {
   return (state.siblings?.at(-1) ?? state).value

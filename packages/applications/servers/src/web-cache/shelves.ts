@@ -1,7 +1,8 @@
 // Stores the pages that all proxies of the web cache share, in the Halley network. They are kept in
 // a fixed number of slots, so disk use is bounded whatever clients ask for, and no garbage
 // collection is needed. A page replaces whatever was in its slots. A shelf is the slots of one
-// size.
+// size. A page's head is its status and header fields, and its variants are the responses to
+// requests that differ in the fields of `Vary`.
 //
 //   web-cache/head/<slot>            the head of a page. The slot follows from its address; a
 //                                    variant has a second one
@@ -54,8 +55,8 @@ export class Shelves {
   readonly #node: Store
   readonly #bytes: number
   /**
-   * Bodies that this proxy has read or written. A page that the site confirms keeps its body, which
-   * is then not written again.
+   * The bodies that this proxy has read or written, each with its hash. A page that the site
+   * confirms with a 304 keeps its body, which is then not written again.
    */
   readonly #shelved = new WeakMap<Buffer, string>()
 

@@ -23,7 +23,9 @@ import { Policy } from './policy.ts'
 import { LARGEST } from './shelves.ts'
 import { type Answer, hasBody, relayBody, relayHead, type Site, withProtocol } from './site.ts'
 
-/** The fields that make a response useless to other clients. */
+/**
+ * The conditional and range fields of a request. The response to them is useless to other clients.
+ */
 const CONDITIONS = /^(?:if-(?:none-match|modified-since|range)|range)$/
 const SAFE = /^(?:GET|HEAD|OPTIONS|TRACE)$/
 
@@ -140,6 +142,7 @@ export class WebCache {
     return !known.policy.hasLifetime || isFresh(known)
   }
 
+  /** Fetches a page in the background, unless it is already being fetched. */
   #refresh(fetch: Fetch): void {
     const { path, request } = fetch
     if (this.#fetching.has(path)) return
@@ -149,7 +152,8 @@ export class WebCache {
   }
 
   /**
-   * Fetches a page for all proxies, unless `isDone` accepts the copy that another one has fetched.
+   * Fetches a page for all proxies, under its lease (`Pages.lease`). It fetches nothing if `isDone`
+   * accepts a copy that another proxy has fetched.
    */
   async #inTurn(
     path: string,
