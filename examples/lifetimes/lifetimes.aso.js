@@ -30,8 +30,8 @@ export default {
         for (const period of periods) this.add(this.nodes, id, period)
     this.collected = now
   },
-  // The records of this replica since two intervals before the last collection. Earlier ones were
-  // collected then.
+  // The records of this replica that end later than two intervals before the last collection.
+  // Earlier ones were collected then.
   since(at) {
     const from = at - 2 * this.everyMs
     const recent = ([id, periods]) => [id, periods.filter(([, last]) => last > from)]
@@ -46,8 +46,8 @@ export default {
         for (const period of periods) this.add(this.nodes, id, period)
     return this
   },
-  // Two periods are joined if no record is missing between them. Timers may be late by half an
-  // interval.
+  // Adds a period in which a node was seen, and joins it with its neighbours if no record is
+  // missing between them. Timers may be late by half an interval.
   add(nodes, id, [first, last]) {
     nodes[id] ??= []
     const periods = nodes[id]

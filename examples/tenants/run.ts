@@ -1,7 +1,7 @@
-// An owner invites a user by address and later removes him, while his page watches the issues. The
-// network is simulated.
+// The founder of a tenant invites a user by e-mail address, and later removes him, while his page
+// watches the issues. The network is simulated.
 //
-//   node examples/tenants/run.ts
+//  node examples/tenants/run.ts
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'

@@ -22,8 +22,9 @@ export async function membersOf(network: TestNetwork, key: string): Promise<Test
 }
 
 /**
- * One client at each node asks at once, and the fault strikes. It is over when all have an answer
- * or an error. Then each client without an answer retries through another node, with the same id.
+ * Lets one client at each node ask at once, and then injects the fault. The fault ends when every
+ * client has an answer or an error. Each client without an answer then retries through another
+ * node, with the same idempotency key.
  * @returns the answer of each client
  */
 export async function compete<T>(

@@ -106,8 +106,10 @@ export default {
   }
 }
 
+// The index of two peers' numbers in the triangular table `local.reports`.
 const pairOf = (a, b) => (a > b ? (a * (a - 1)) / 2 + b : (b * (b - 1)) / 2 + a)
 
+// A time as 7 bits, on a logarithmic scale. 0 stands for no report.
 const byteOf = (ms) => Math.min(1 + Math.round(16 * Math.log1p(ms)), 127)
 
 const msOf = (byte) => Math.expm1((byte - 1) / 16)
@@ -120,7 +122,8 @@ function placeOf({ vector: [x, y, z], height } = { vector: [0, 0, 0], height: 0 
   return { x, y, z, height }
 }
 
-// A chosen name is shorter than the id of a node, and is no property that every object has.
+// A chosen name has to be shorter than the id of a node, and must not be a property that every
+// object has, such as `constructor`.
 function nameOf(name) {
   if (name === null || textOf(name) in {}) throw new Error('this name is reserved')
   return name

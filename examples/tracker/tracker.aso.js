@@ -57,7 +57,8 @@ function placeOf({ vector: [x, y, z], height } = { vector: [0, 0, 0], height: 0 
   return { x, y, z, height }
 }
 
-// A chosen name is shorter than the id of a node, and is no property that every object has.
+// A chosen name has to be shorter than the id of a node, and must not be a property that every
+// object has, such as `constructor`.
 function nameOf(name) {
   if (name === null || textOf(name) in {}) throw new Error('this name is reserved')
   return name
