@@ -9,8 +9,8 @@
 //
 // LMDB trusts its files, and a damaged page crashes the process. So all pages of the original are
 // checked before it is copied, and all pages of the copy before it is opened. That check reads the
-// files without LMDB. The copy replaces the original only if it has taken a commit, and has as many
-// entries.
+// files without LMDB. The copy replaces the original only if a test commit to it has succeeded, and
+// it has as many entries as the original.
 //
 // The process may crash at any time. Before the rename the old file has everything, and after it
 // the copy has. A copy that was never renamed is removed at the next start.
@@ -116,6 +116,10 @@ function compareCounts(original: LmdbEngine, copy: LmdbEngine): void {
   }
 }
 
+/**
+ * Compacts a database that is in use. log/logged-engine.ts calls `copy`, `complete` and `rename` in
+ * this order, and `discard` if one of them fails.
+ */
 export class Compaction {
   /**
    * A wrapper of the old database that records which keys change. The caller must use it instead of
@@ -220,8 +224,8 @@ export class Compaction {
 }
 
 /**
- * Sorted keys share the pages that they are written to. Sorting all at once would block the event
- * loop.
+ * Yields the names sorted in runs of SORTED_KEYS. Neighbouring keys share pages, so sorted writes
+ * touch fewer of them. Sorting all names at once would block the event loop.
  */
 function* sortedInRuns(names: Iterable<string>): Generator<string> {
   const run: string[] = []

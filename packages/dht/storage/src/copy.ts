@@ -1,8 +1,8 @@
 // The backup format: a snapshot of a live database, as a byte stream that can be sent to another
 // machine.
 //
-//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the database's id (its
-//                                          actor)
+//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the database's id
+//                                          (`Storage.actor` in port.ts)
 //   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their
 //                                          salt
 //   a frame without entries                so that a copy that was cut off is noticed
@@ -20,6 +20,7 @@ import { type Change, FIELDS_MARK, SPACES } from './port.ts'
 const TITLE = /^halley copy [12] ([\da-f]{16})\n$/
 const TITLE_BYTES = 31
 
+/** Yields a snapshot of the database in the format above. `Storage.copy` returns this. */
 export function* packCopy(engine: Engine, actor: string): Generator<Uint8Array, void> {
   const snapshot = engine.snapshot()
   const version = engine.get('meta', FIELDS_MARK) === undefined ? 1 : 2

@@ -4,6 +4,7 @@ import { toText } from './keys.ts'
 import type { LmdbEngine } from './lmdb/engine.ts'
 import { type Change, FIELDS_MARK, SHARED_CODE_MARK } from './port.ts'
 
+/** The format of a database that has none of the `MARKS` below. */
 export const FORMAT = 4
 
 /**
@@ -12,6 +13,7 @@ export const FORMAT = 4
  */
 export const FORMAT_WITHOUT_LOG = 3
 
+/** The highest format that this release can open. */
 export const LATEST_FORMAT = 6
 
 /** The marks: keys in the table `meta` that raise the format number while they exist (port.ts). */

@@ -17,6 +17,7 @@ import { messageOf, StorageError } from './errors.ts'
 import { GROUP_MAX_BYTES, QUEUE_MAX_BYTES } from './limits.ts'
 import type { Change } from './port.ts'
 
+/** A write that waits for its commit. */
 interface Waiting {
   readonly changes: readonly Change[]
   readonly bytes: number
@@ -47,7 +48,9 @@ export function createGroupCommit(engine: Engine) {
   const waiting: Waiting[] = []
   let waitingBytes = 0
   let running: Promise<void> | undefined
+  /** The tasks of `exclusively`. They run before any waiting write. */
   const tasks: (() => Promise<void>)[] = []
+  /** The failure that stops all writes until `recover` succeeds. */
   let broken: StorageError | undefined
 
   async function run(): Promise<void> {
@@ -61,6 +64,7 @@ export function createGroupCommit(engine: Engine) {
     running = undefined
   }
 
+  /** Takes the writes for one commit: at least one, and as many more as fit GROUP_MAX_BYTES. */
   function takeGroup(): Waiting[] {
     let bytes = 0
     let count = 0

@@ -48,8 +48,8 @@ export const BATCH_MAX_CHANGES = 10_000
 export const QUEUE_MAX_BYTES = 64 * MIB
 
 /**
- * How many bytes share one sync: enough to make the cost of the sync small, and few enough that
- * nobody waits for long.
+ * How many bytes share one sync: enough to make the cost of the sync small, and few enough that no
+ * write waits for long.
  */
 export const GROUP_MAX_BYTES = 8 * MIB
 

@@ -211,7 +211,10 @@ export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>)
   })
 }
 
-/** @param fill writes what the database has from the beginning */
+/**
+ * Creates a database under its draft name, and renames it when it is complete.
+ * @param fill writes the initial entries
+ */
 async function createDatabase(
   file: string,
   mapSizeBytes: number,
@@ -258,6 +261,7 @@ async function checkFormat(file: string, engine: LmdbEngine): Promise<string> {
   throw new StorageError('NOT_A_DATABASE', `${file} is an LMDB database, but not one of Halley's`)
 }
 
+/** Refuses the database of another node. The note `owner` holds the id of the database's node. */
 async function checkNodeId(
   folder: string,
   engine: LmdbEngine,

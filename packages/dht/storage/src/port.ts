@@ -58,7 +58,8 @@ export interface Room {
   /** Including the reserve. */
   readonly freeBytes: number
   /**
-   * Kept for the writes that it takes to delete something. The disk counts as full if less is free.
+   * The space that is kept for deletions, which have to write too (lmdb/room.ts). The disk counts
+   * as full if less is free.
    */
   readonly reserveBytes: number
 }
@@ -87,7 +88,7 @@ export interface ScanOptions {
 export interface Storage {
   /**
    * The name of this database: 8 random bytes in hex, drawn when it is created. The names under
-   * which the node writes versions are derived from it (see model/record/version.ts).
+   * which the node writes versions are derived from it (see model/src/record/version.ts).
    */
   readonly actor: string
 

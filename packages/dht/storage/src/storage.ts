@@ -109,11 +109,11 @@ export function createStorage(
 
 // ── checksums ──
 //
-// Each value is prefixed with a checksum of four bytes: crc32(key ++ value), the lowest byte first.
-// If a disk flips a bit, or a bug stores a value under the wrong key, a read fails with
-// CORRUPT_VALUE instead of returning garbage. CRC-32 misses one accident in four billion. It does
-// not protect against an attacker who can write to the disk: such an attacker controls the node
-// anyway.
+// Each value is "sealed", that is, prefixed with a checksum of four bytes: crc32(key ++ value), the
+// lowest byte first. If a disk flips a bit, or a bug stores a value under the wrong key, a read
+// fails with CORRUPT_VALUE instead of returning garbage. CRC-32 misses one accident in four
+// billion. It does not protect against an attacker who can write to the disk: such an attacker
+// controls the node anyway.
 
 function sealChange(change: Change): Change {
   const { space, key, value, usesReserve, isNew } = change

@@ -33,7 +33,7 @@ import { PRIVATE_DATABASE, PRIVATE_FILE } from './files.ts'
 const FILE = 'in-use.mdb'
 const HOLDER_FILE = 'in-use.json'
 
-/** The room that the empty database and its table take. */
+/** The disk space that the empty database and its table take, in pages. */
 const PAGES = 5
 
 interface HeldLock {
@@ -150,8 +150,8 @@ interface Holder {
 }
 
 /**
- * Empty on macOS and Windows: there the locks work only within one machine, and a Mac may change
- * its name with the network.
+ * The `place` of this process. It is empty on macOS and Windows: there the locks work only within
+ * one machine, and a Mac may change its name with the network.
  */
 function placeHere(): string {
   return process.platform === 'linux' ? `${hostname()} ${readlinkSync('/proc/self/ns/pid')}` : ''

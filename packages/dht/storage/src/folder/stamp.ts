@@ -8,6 +8,7 @@
 import { statSync } from 'node:fs'
 import type { LmdbEngine } from '../lmdb/engine.ts'
 
+/** The name of the database's note that holds the stamp (`Notes` in ../lmdb/engine.ts). */
 const NOTE = 'file'
 /** A stamp that matches no file. */
 const BACKUP = 'none'

@@ -3,8 +3,9 @@
 // those after a `chown`. But copying a file over another does not change the names in the folder.
 //
 // So the folder has an empty file, the witness, whose name counts the writes. The database stores
-// the same count, and the witness is renamed after that is durable. A crash can leave the witness
-// behind the database, but only an older database can be behind its witness.
+// the same count, and the witness is renamed after that is durable. After a crash, the witness's
+// count may be lower than the database's. It is higher only if the database was replaced by an
+// older one.
 //
 //   halley.witness-17-1766781473     the count, and when the file was created
 //
@@ -56,10 +57,12 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   })
   let count = witnessCount(storage)
   const isOlder = found.some((witness) => witness.count > count)
+  // A witness was created again if its creation time differs from the one in its name.
   const isCopy = found.some(
     ({ path, born }) => born !== '0' && ![born, '0'].includes(birthOf(path, folder))
   )
   if (isOlder || isCopy) await whenCopied(isOlder)
+  /** The witness file that is renamed. Undefined if the next write has to create one. */
   let current = isOlder || isCopy ? undefined : found.pop()
   for (const { path } of found) await removeFile(path)
 

@@ -1,6 +1,8 @@
 // Checks an LMDB file before LMDB opens it. LMDB trusts its file: a page that lies beyond the end
 // of the file, or consists of zeros, crashes the process, and a flipped bit can hide keys without
-// any error. Values have checksums of their own; this file checks the pages that hold them.
+// any error. Values have checksums of their own; this file checks the pages that hold them. It
+// "walks" each B+ tree: it visits every page from the root down. A "node" is LMDB's word for an
+// entry of a page.
 //
 // All numbers are little endian. The layouts, as offset and length in bytes:
 //
@@ -176,6 +178,7 @@ class BadPage extends Error {
  * the first page that is wrong.
  */
 function* walkTree(file: PagedFile, tree: Tree, waiting: Tree[]): Generator<void> {
+  /** The numbers of the pages that are still to be visited. */
   const open = tree.root === NO_PAGE ? [] : [tree.root]
   let [branches, leaves, overflow, entries] = [0n, 0n, 0n, 0n]
   for (let number = open.pop(); number !== undefined; number = open.pop()) {

@@ -17,8 +17,9 @@ import { totalmem } from 'node:os'
 import { WALK_BYTES } from './check.ts'
 
 /**
- * An object has two entries, so its value then has about 32 KiB: eight reads without read-ahead, or
- * one of four times its size.
+ * Read-ahead stays on if the average entry is larger than this. An object has two entries, so its
+ * value then has about 32 KiB. That takes eight reads without read-ahead, or one read of four times
+ * its size.
  */
 const LARGE_ENTRY_BYTES = 16 * 1024
 
@@ -52,7 +53,7 @@ export function preload(file: string): () => Promise<void> {
 
 async function readThrough(file: string, signal: AbortSignal): Promise<void> {
   const { size } = await stat(file)
-  // The check of its pages has just read a small file.
+  // A small file is cached already, because check.ts has just read all its pages.
   if (size <= WALK_BYTES || size > PRELOADED_SHARE * memoryBytes()) return
   const chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
   await using handle = await open(file, 'r')

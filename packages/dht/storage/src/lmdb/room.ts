@@ -87,6 +87,7 @@ const MAX_GROWTH_PAGES = 4096
  */
 const LEAF_PART = 2000 / 4096
 
+/** Keeps the tail of one database file long enough. engine.ts asks it before each commit. */
 export class SpaceReserve {
   readonly #file: string
   readonly handle: FileHandle
@@ -100,7 +101,7 @@ export class SpaceReserve {
   #estimated: DatabaseSize | undefined
   /** The exact size, if nothing was committed since it was measured. */
   #measured: DatabaseSize | undefined
-  /** The disk has refused the last extension. */
+  /** Whether the disk has refused the last extension of the file. */
   #isCapped = false
 
   /** @param pageBytes the size of a page in the database */
@@ -235,10 +236,12 @@ export class SpaceReserve {
   }
 
   /**
-   * Writes page by page. Linux caches a file in pieces as large as the writes that made it, and a
-   * later commit would dirty and account for a whole megabyte with each page. Only the first write
-   * goes to the thread pool: it finds a disk that hangs, and the others take a millisecond
-   * together.
+   * Appends zeros page by page. Linux caches a file in pieces as large as the writes that made it.
+   * After large writes, each page of a later commit would make a whole megabyte dirty, and be
+   * accounted as that.
+   *
+   * Only the first write goes to the thread pool, so that a disk that hangs does not block the
+   * event loop. The others take a millisecond together.
    */
   async #appendZeros(untilPage: number): Promise<void> {
     const zeros = new Uint8Array(this.#pageBytes)
@@ -301,6 +304,8 @@ function maxPagesOfBatches(
   const pieces =
     1 + Math.ceil(demand.changes / CHECKPOINT_CHANGES) + Math.ceil(bytes / CHECKPOINT_BYTES)
   const added = newPages(demand)
+  // Copies of existing pages: each change copies one leaf and the branches above it, but no page
+  // more than twice. `borders` are the pages that are copied again by the next commit.
   const leaves = Math.min(demand.changes, 2 * (usedPages + added))
   const branches = Math.min(demand.changes * depth, 2 * (branchPages + Math.ceil(added / 16)))
   const borders = pieces * (2 * depth + BATCH_OVERHEAD_PAGES)
@@ -308,7 +313,9 @@ function maxPagesOfBatches(
   return own + OVERHEAD_PAGES + Math.ceil(own / 128)
 }
 
-/** The size of a write after further changes are added, or with the sign -1 taken away. */
+/**
+ * The size of a write after these changes are added to it. With the sign -1, they are subtracted.
+ */
 export function addWriteSize(
   demand: WriteSize,
   changes: readonly Change[],

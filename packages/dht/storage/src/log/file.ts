@@ -45,8 +45,8 @@ export async function createLogFile(file: string): Promise<Buffer> {
   const salt = randomBytes(SALT_BYTES)
   const handle = await open(file, 'w', PRIVATE_FILE)
   try {
-    // Linux caches a file in pieces as large as the writes that made it, and a later write dirties
-    // and accounts for a whole piece.
+    // The file is written block by block. Linux caches a file in pieces as large as the writes that
+    // made it, and a later write makes a whole piece dirty, and is accounted as that.
     const [head, zeros] = [writeHead(salt), new Uint8Array(LOG_BLOCK_BYTES)]
     const writes = Array.from({ length: LOG_FILE_BYTES / LOG_BLOCK_BYTES }, (_, block) =>
       writeFully(handle, block === 0 ? head : zeros, block * LOG_BLOCK_BYTES)

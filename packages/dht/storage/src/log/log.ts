@@ -88,9 +88,11 @@ export function framesAfter(
 }
 
 /**
- * The complete frames of a segment that the database lacks. A checkpoint takes a whole segment, so
- * the frame after `applied` begins one. Elsewhere that number belongs to a failed append, which
- * a stored log may still have.
+ * The complete frames of a segment that the database lacks.
+ *
+ * The frame numbered `applied + 1` counts only at the start of a segment. A checkpoint takes a
+ * whole segment, so the first frame after it always begins the other segment. Anywhere else, that
+ * number belongs to an append that failed, and whose bytes reached the disk anyway.
  */
 function framesOf(segment: Buffer, salt: Uint8Array, applied: number): Frame[] {
   const frames: Frame[] = []

@@ -226,9 +226,10 @@ class LoggedEngine implements Engine {
     await this.#base.commitReserved(last, note)
   }
 
+  /** Stops all writing until `recover` succeeds. Returns the error that commits get meanwhile. */
   #failed(error: unknown): StorageError {
     const message = `cannot write to the log ${this.#file}, or from it to the database: ${messageOf(error)}`
-    // Never DISK_FULL, after which nobody would call `recover`.
+    // The code is always WRITE_FAILED. After DISK_FULL, the node would not call `recover`.
     const isWriteFailed = error instanceof StorageError && error.code === 'WRITE_FAILED'
     this.#broken ??= isWriteFailed ? error : new StorageError('WRITE_FAILED', message, {}, error)
     return this.#broken
@@ -261,6 +262,7 @@ class LoggedEngine implements Engine {
     return new Log(await openLogFile(this.#file), salt, 0)
   }
 
+  /** Creates the file of a new log under its draft name, `halley.log.new` (recovery.ts). */
   async #makeDraft(): Promise<void> {
     try {
       this.#draftSalt = await createLogFile(draftOf(this.#file))
@@ -381,7 +383,7 @@ class LoggedEngine implements Engine {
 
   async close(): Promise<void> {
     try {
-      // A closed folder has only the database.
+      // After a clean close, the folder has only the database, and no log.
       if (this.#broken !== undefined) await this.recover()
       await this.#flush()
       await this.#endLog()

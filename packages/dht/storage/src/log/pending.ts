@@ -13,6 +13,7 @@ import { bySpace, type Change, type Entry, type Space } from '../port.ts'
 
 const EVERYTHING: Span = { after: undefined, before: undefined }
 
+/** The pending changes of one segment of the log. */
 export class Generation {
   /** The changes in each space, by key. */
   readonly spaces = bySpace(() => new SortedMap<Change>())
@@ -98,8 +99,8 @@ export class PendingChanges {
    */
   copy(): PendingChanges {
     const copied = new PendingChanges(this.#pageBytes)
-    // The database may have a new key of the older generation by now, so its removal must not
-    // cancel it.
+    // `add` drops a key that is created and then removed. The checkpoint may have written a new key
+    // of the older generation by now, so its removal has to be kept. Hence `asKnown`.
     if (this.older !== undefined) copied.newer.add(Array.from(this.older.ordered(), asKnown))
     copied.newer.add([...this.newer.ordered()])
     return copied
@@ -164,6 +165,7 @@ export function mergedChunk(
   }
 }
 
+/** The pending changes in the span, up to and including the key `end`. Without `end`, all. */
 function changesUpTo(
   pending: PendingChanges,
   space: Space,
@@ -179,6 +181,11 @@ function changesUpTo(
   return last === undefined ? earlier : [...earlier, last]
 }
 
+/**
+ * Applies sorted changes to sorted entries, until the result has `entries` entries or `bytes`
+ * bytes.
+ * @param direction -1 if both lists are in descending order
+ */
 function merge(
   stored: readonly Entry[],
   changes: readonly Change[],
