@@ -1,5 +1,5 @@
 // The options of membership, with their defaults. Each option is described where it is used, in the
-// interfaces below.
+// interfaces that `MembershipOptions` extends.
 
 import { TRANSITION_MS } from '@halley/model'
 import type { StandingOptions } from './overlay/standing.ts'

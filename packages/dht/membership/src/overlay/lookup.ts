@@ -4,8 +4,9 @@
 //   1. The lookup follows disjoint paths, as in S/Kademlia. A path learns only from its own
 //      answers, and no node is asked by two paths. So a liar misleads one path, and one honest path
 //      is enough.
-//   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is
-//      late or fails, it asks one more at a time.
+//   2. A path asks its nearest candidate, until an answer names no nearer node. The path has then
+//      "arrived". Each request that is late or fails is a "setback", after which the path keeps one
+//      more request in flight.
 //   3. The path then asks the `width` nearest nodes that it has heard of, except those that are
 //      known or that another path has asked.
 //   4. If more than two nodes of one address range answer, one attacker may run them all. The paths
@@ -13,9 +14,10 @@
 //   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the
 //      nodes that no nearer node has named: all among the k nearest, and as many farther ones as
 //      `Wariness` says.
-//   6. Once a path has finished, a node of which it has not heard is a rumour: either made up, or
-//      hidden by liars. Only asking can tell. So after a setback a path probes its α nearest
-//      rumours at once. It gives up all rumours if one of those fails, and the others are late.
+//   6. A rumour is a node that one path has heard of, but no finished path has. A liar has either
+//      made it up, or hidden it from the finished paths. Only a request can tell which. So after a
+//      setback a path probes its α nearest rumours at once. It gives up all its rumours if one of
+//      those probes fails, and the others fail or are late.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
 import type { Millis } from '@halley/basics'
@@ -78,7 +80,8 @@ export interface LookupInit<Id> {
   /** The size of an honest answer. */
   readonly k: number
   /**
-   * Whether the node has named so many dead nodes that its word alone is no reason to ask another.
+   * Whether a node has named too many dead nodes. A candidate that only such nodes name is not
+   * asked.
    */
   readonly isDiscredited?: ((id: Id) => boolean) | undefined
   /** How many probes each path may send beyond the k nearest nodes, from `Wariness.farProbes`. */
@@ -88,8 +91,8 @@ export interface LookupInit<Id> {
 /**
  * Decides how many extra probes a node's lookups send, from what the node has seen of liars. A
  * lookup that meets only liars looks like any other, so a node cannot wait for evidence. Its first
- * lookup sends a few probes, to find an honest node that exposes them. After it has caught a liar,
- * all its lookups send many for an hour.
+ * lookup therefore sends a few probes, to find an honest node that exposes the liars. After the
+ * node has caught a liar, all its lookups send many probes for an hour.
  */
 export class Wariness {
   #hasLooked = false
@@ -116,6 +119,7 @@ interface Path {
   probes: number
 }
 
+/** A node that the lookup has heard of. */
 interface Candidate<Id> {
   readonly id: Id
   readonly distance: number
@@ -135,8 +139,9 @@ interface Candidate<Id> {
   askedBy?: Path
   /** The neighbours that its first answer has omitted, if it was therefore asked again. */
   omitted?: readonly Candidate<Id>[]
-  /** Its answer. */
+  /** The nodes that its answer has named. Undefined until it has answered. */
   named?: readonly Id[]
+  /** The address range from which it has answered (rule 4). */
   range?: string | number | undefined
 }
 
@@ -211,8 +216,8 @@ export class Lookup<Id> {
     const candidate = this.#byId.get(id)!
     candidate.state = 'answered'
     candidate.acquaintance = isHome ? 'home' : 'other'
-    // A path that has nobody to ask also takes this answer. That happens when a node joins through
-    // a single contact.
+    // The named nodes become known to the path that asked, and to each path that has no node to
+    // ask. There are such paths when a node joins through a single contact.
     let heardBy = candidate.askedBy!.bit
     for (const path of this.#paths)
       if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
@@ -267,7 +272,7 @@ export class Lookup<Id> {
     return this.#byId.get(id)?.namers ?? []
   }
 
-  /** Gives up on the strangers that only discredited nodes have named. */
+  /** Gives up on the unknown nodes that only discredited nodes have named. */
   #dropDiscredited(): void {
     const { isDiscredited, seeds } = this.#init
     if (!isDiscredited || !this.#candidates.some(({ id, named }) => named && isDiscredited(id)))
@@ -342,7 +347,8 @@ export class Lookup<Id> {
   }
 
   /**
-   * The candidates that a path which has arrived still needs. Nodes that store nothing count only
+   * The candidates whose answers a path still needs once it has arrived (rule 3). They are among
+   * the `width` nearest homes and the k nearest nodes. A node that stores nothing counts only
    * towards k.
    */
   #soughtBy({ bit }: Path): Candidate<Id>[] {
@@ -363,8 +369,9 @@ export class Lookup<Id> {
   }
 
   /**
-   * The probes for which the path waits, and its next ones. A late probe is not awaited, because
-   * nobody names a dead node either.
+   * The probes of rule 5 that the path has in flight, and those that it should send next. A late
+   * probe is not awaited: its node is probably dead, which would explain why no nearer node names
+   * it.
    */
   #probesOf(path: Path): Candidate<Id>[] {
     const farProbes = this.hasMetLiars ? FAR_PROBES.wary : this.#init.farProbes
@@ -383,9 +390,10 @@ export class Lookup<Id> {
   }
 
   /**
-   * Looks for a home among the k nearest nodes that omits several neighbours which name it, and so
-   * have met it. It may have met them after its answer, so it is a liar only if it omits them
-   * again. Returns the suspect whose second answer is needed.
+   * Looks for a liar among the k nearest homes. A home is a suspect if its answer omits several
+   * neighbours whose own answers name it, so that it must have met them. It may have met them only
+   * after it answered. So a suspect is asked again, and is a liar only if it omits them again.
+   * @returns the suspect whose second answer is needed, if any
    */
   #judge(): Candidate<Id> | undefined {
     const { k } = this.#init
@@ -418,6 +426,11 @@ export class Lookup<Id> {
     return undefined
   }
 
+  /**
+   * Adds a node to the candidates, or notes that more paths have heard of it. Undefined for this
+   * node itself.
+   * @param heardBy the bits of these paths
+   */
   #hear(id: Id, heardBy: number): Candidate<Id> | undefined {
     const { self, distanceOf, acquaintanceOf } = this.#init
     if (id === self) return undefined
@@ -436,6 +449,7 @@ export class Lookup<Id> {
   }
 }
 
+/** Whether the candidate has neither answered nor failed yet. */
 function isOpen({ state }: Candidate<unknown>): boolean {
   return state === 'new' || state === 'asked' || state === 'late'
 }

@@ -17,11 +17,10 @@
 // A node joins by one lookup of its own position, which makes it known to its k nearest neighbours.
 // It then finds two contacts in each farther bucket, through which it can route to any key. Nodes
 // that join at the same moment may miss each other, so it checks its own position again after
-// growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
+// growing pauses. A node that never stores (roles.ts) gets no lookup requests, and skips all this.
 //
-// A node connects to those that have to know it: its k nearest neighbours, and whoever it asks
-// while it joins. Any other may be asked without a connection, and then does not learn who has
-// asked.
+// A node connects to the nodes that have to know it: its k nearest neighbours, and all that it asks
+// while it joins. Any other node may be asked by datagram, and then does not learn who has asked.
 //
 // A stranger is a node that a peer has named, and that this one neither knows nor has asked. An
 // outsider was asked, but has not entered the roster: it is `silent`, or `other` if it answers but
@@ -70,9 +69,9 @@ export interface OverlayInit {
   /** The connected nodes, including visiting nodes. */
   readonly connected: () => readonly NodeId[]
   /**
-   * Sends FIND_NODE, and lets the node enter the roster if it is a home. Calls `done` after that,
-   * and never at once: with the nodes that it has named, or with undefined if it has not answered
-   * within `timeoutMs`.
+   * Sends FIND_NODE, and adds the asked node to the roster if it is a home. Then calls `done`,
+   * never synchronously. `done` gets the nodes that the answer names, or undefined if there is no
+   * answer within `timeoutMs`. With `mustConnect`, a datagram will not do.
    */
   readonly ask: (
     id: NodeId,
@@ -135,8 +134,8 @@ const MAX_WAITING = 1_000
 const OUTSIDERS = 1_000
 const OUTSIDER_REFRESHES = 2
 /**
- * The pauses before further dials of a node that has failed its first. They are few, because a
- * hostile peer can name any address.
+ * The pauses before a node is asked again whose first request has failed. There are few retries,
+ * because a hostile peer can name any address.
  */
 const REACH_AGAIN_MS = [1_000, 4_000, 16_000]
 
@@ -158,10 +157,12 @@ const CHECK_MS = { first: 1_000, factor: 4, most: 600_000 }
  */
 const FULL_CHECK_MS = WARY_MS / 2
 
+/** A lookup that has been requested. It may wait in the queue before it runs. */
 interface Search {
   readonly target: Target
   /** How many of the nearest homes are sought. */
   readonly width: number
+  /** Whether the lookup also asks the nodes that are known already. */
   readonly isFull?: boolean
   /**
    * Whether a request waits. Its likely coordinator is then dialled while the lookup confirms that
@@ -203,8 +204,8 @@ export class Overlay {
    */
   readonly #credit = new LruMap<NodeId, { alive: number; dead: number; until: Millis }>(OUTSIDERS)
   /**
-   * The lookup of this node's own position from which `unmet` is counted: the last full one, or a
-   * later one if nobody had answered that.
+   * The lookup of this node's own position from which `unmet` is counted. That is the last full
+   * lookup or, if it got no answer, a later one. Undefined once all its nodes have been met.
    */
   #joinLookup: Lookup<NodeId> | undefined
   readonly #bucketTargets = new Map<number, Target | undefined>()
@@ -259,6 +260,7 @@ export class Overlay {
       renew()
       return answer()
     }
+    /** Whether the key lies in a fresh region that merely has too few nodes. */
     const wasHere = this.#regions.isFresh(position, now())
     this.#search(
       { target, width, isAwaited: true, isNeeded: () => freshness() !== 'fresh' },
@@ -270,9 +272,11 @@ export class Overlay {
   }
 
   /**
-   * Inserts into a key's list, by their distance, the nodes that it lacks because they have lately
-   * not answered. The checks of this node's own position ask such neighbours again for as long as
-   * anybody names them.
+   * Returns the list of a key's nearest nodes, together with the nodes that would be in it if they
+   * had answered lately (`Roster.silent`). Each is inserted by its distance from the key.
+   *
+   * A silent node counts only if it has failed recently. The periodic checks of this node's own
+   * position ask a silent neighbour again, for as long as any peer names it.
    */
   withSilent(key: string, list: readonly NodeId[]): NodeId[] {
     const { roster, positionOf, options, now } = this.#init
@@ -373,9 +377,11 @@ export class Overlay {
     return roster.countWithin(own, sharedPrefixBits(position, own) + 1) <= options.k
   }
 
+  /** Looks up this node's own position, and then finds contacts in the farther buckets. */
   #lookUpSelf(isFull: boolean, done: () => void): void {
     this.#search({ target: this.#own, width: this.#init.options.k, isFull }, (bits = 0) => {
-      // `unmet` is read for as long as the node runs.
+      // `unmet` is read for as long as the node runs. Once it is 0, the lookup is dropped, so that
+      // it need not be counted again.
       if (this.#joinLookup?.isOver && this.#joinLookup.respondents.length > 0 && this.unmet === 0)
         this.#joinLookup = undefined
       for (let bucket = 0; bucket < Math.min(bits, FILLED_BUCKETS); bucket++) this.#fill(bucket)
@@ -383,6 +389,7 @@ export class Overlay {
     })
   }
 
+  /** Starts a lookup in a bucket, unless that has BUCKET_CONTACTS recently seen contacts. */
   #fill(bucket: number): void {
     const { roster } = this.#init
     const isContact = (peer: KnownPeer): boolean =>
@@ -432,6 +439,10 @@ export class Overlay {
     for (const done of callers) done(bits)
   }
 
+  /**
+   * Runs one lookup: sends the requests that `Lookup` chooses, and gives it their answers and
+   * timeouts.
+   */
   #run({ target, width, isFull, until, isAwaited }: Search, done: OnSearched): void {
     const { roster, options, positionOf, now } = this.#init
     const after = (target === this.#own && this.#init.afterAdaptiveTimeout) || this.#init.after
@@ -443,8 +454,8 @@ export class Overlay {
       acquaintanceOf: (id) => {
         if (isFull) return undefined
         // In a lookup of this node's own position, connected homes count as known. Otherwise each
-        // of a new node's k neighbours would ask it once, on a stream of its own. Those that have
-        // parted may not know this node.
+        // of a new node's k neighbours would ask it once, on a stream of its own. A home that has
+        // parted (roster.ts) is asked, because it may not know this node.
         const peer = target === this.#own ? roster.get(id) : undefined
         if (peer?.hasParted) return undefined
         return peer?.connected ? 'home' : this.#acquaintanceOf(id)
@@ -499,11 +510,14 @@ export class Overlay {
   }
 
   /**
-   * Returns what to call after each answer of a lookup that a request waits for. It dials the
-   * nearest node that has been heard of, at most twice: as a guess, once a node near the target has
-   * answered, and when the nearest has answered itself.
-   * @param isNew this node has few contacts, and so none near the target. It guesses after the
-   *   first answer
+   * Dials the likely coordinator of a request while the lookup for its key still runs. Returns the
+   * function to call after each answer of that lookup.
+   *
+   * It dials the nearest node heard of so far, at most twice. The first dial is a guess, once one
+   * of the k nearest nodes has answered. The second follows when the nearest node has answered
+   * itself.
+   * @param isNew whether this node has few contacts, and so none near the target. It then guesses
+   *   after the first answer
    */
   #dialsAhead(lookup: Lookup<NodeId>, isNew: boolean): (respondent: NodeId) => void {
     let guess: NodeId | undefined
@@ -521,8 +535,9 @@ export class Overlay {
     }
   }
 
-  // Visiting nodes are in no routing table, and a new peer enters it only after a moment. A node
-  // with few contacts asks those too.
+  // The nodes with which a lookup begins: those of the routing table. If that has too few, the
+  // connected peers are added. They may be missing there, because visiting nodes never enter it,
+  // and new peers only after a moment.
   #seedsFor(position: Uint8Array): readonly NodeId[] {
     const { table, connected, options } = this.#init
     const contacts = table(position)
@@ -532,7 +547,8 @@ export class Overlay {
   }
 
   /**
-   * @param namers the nodes that have named this one. They gain or lose credit by its answer
+   * Sends one request of a lookup, and records whether the node has answered.
+   * @param namers the nodes that have named the asked one. They gain or lose credit by its answer
    *   (DISCREDIT).
    * @param retries the pauses before further requests, if this one fails and the node is not in the
    *   roster
@@ -576,6 +592,10 @@ export class Overlay {
     ask(id, target.bytes, answered, timeoutMs, this.#mustConnect(id, target))
   }
 
+  /**
+   * Whether the request needs a connection, so that the asked node gets to know this one. That
+   * holds for the lookups of a join, and for the k nearest neighbours.
+   */
   #mustConnect(id: NodeId, target: Target): boolean {
     const { stores, positionOf, roster, options } = this.#init
     if (target === this.#own || this.#bucketTargets.values().some((one) => one === target))
@@ -583,6 +603,7 @@ export class Overlay {
     return stores && roster.countNearer(positionOf(id)) <= options.k
   }
 
+  /** Records for DISCREDIT whether a stranger that `namer` has named has answered. */
   #charge(namer: NodeId, isAlive: boolean): void {
     const { now, options } = this.#init
     const before = this.#credit.get(namer)

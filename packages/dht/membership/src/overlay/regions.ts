@@ -3,8 +3,8 @@
 //
 // A region is the set of all positions that begin with the same bits. A lookup for a position finds
 // all nodes up to some distance. If the first node beyond that shares b bits with the position,
-// then the lookup has found every node that shares more than b bits: the region with a prefix of b
-// + 1 bits is known.
+// then the lookup has found every node that shares more than b bits: the region whose prefix has
+// `b + 1` bits is known.
 //
 //     lookup at 0110…, the first node beyond is 0101…   shared: 2 bits   →   known: the region 011…
 //

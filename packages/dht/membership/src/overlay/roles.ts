@@ -2,10 +2,11 @@
 // All nodes have to agree on the homes, so no node judges another. Each declares its own role in
 // its greeting (the handshake of a connection), and greets again when that changes.
 //
-// A node that holds only what it has made alone greets as a newcomer, until the first answer
-// decides. It becomes a visiting node if the network is established (has had N homes for a while,
-// standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from
-// the same two greetings, so a visiting node is never taken for a home, even briefly.
+// A newcomer is a node that holds no data of the network, only what it has stored while it was
+// alone. It declares the role `newcomer`, and the first peer's greeting decides what it becomes. It
+// becomes a visiting node if the network is established (has had N homes for a while, standing.ts),
+// or has agreed on another quorum. Otherwise it becomes a home. Both ends derive that from the same
+// two greetings, so a visiting node is never taken for a home, even briefly.
 import type { NodeId } from '@halley/model'
 import { type QuorumSettings, quorumsDiffer } from '../peers/quorum-vote.ts'
 
@@ -114,6 +115,7 @@ export class OwnRole {
     if (!this.#isDecided) this.set(isVisitorBy(own, answer))
   }
 
+  /** Decides the role, or changes it. */
   set(isVisitor: boolean): void {
     this.#isDecided = true
     if (isVisitor === this.#isVisitor) return

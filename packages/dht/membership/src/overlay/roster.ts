@@ -6,8 +6,8 @@
 //
 //   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts),
 //      and has reported where it can be dialled; or when it has reported that in answer to a
-//      datagram. A visiting node (roles.ts) does not enter, and a node that becomes one is
-//      forgotten at once.
+//      datagram, without a connection (it is then "sighted"). A visiting node (roles.ts) does not
+//      enter, and a node that becomes one is forgotten at once.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are
 //      too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first
@@ -46,15 +46,17 @@ export interface KnownPeer {
   readonly release: () => void
   addresses: readonly string[]
   /**
-   * Where it has answered a datagram of this node, and the agent string in its last report. The
-   * roster's user sets these.
+   * The address at which the peer has answered a datagram of this node, and the agent string (its
+   * version) in its last answer. The network's peers/presence.ts sets both.
    */
   udpAddress?: string | undefined
   sightedAs?: string | undefined
   machine: string
   connected: boolean
   /**
-   * What the peer said of itself when it entered (standing.ts). The caller of `reached` sets this.
+   * What the peer said of itself when it entered: `empty` if it had no objects, `late` if it had
+   * recently joined nodes that held copies (standing.ts). Undefined if it said neither. The caller
+   * of `reached` sets this.
    */
   metAs: 'empty' | 'late' | undefined
   /** Whether the peer has ever answered a lookup of this node. */
@@ -62,13 +64,17 @@ export interface KnownPeer {
   /** When the node was last connected or sighted, in milliseconds. */
   lastSeenMs: number
   /**
-   * Whether its last connection was closed by agreement, or none was needed, and no dial has failed
-   * since. The roster's user sets this.
+   * Whether the peer has "parted": it has no connection, but counts as up. Its last connection was
+   * closed as idle, or it was sighted without one, and no dial has failed since. The network's
+   * peers/presence.ts sets this.
    */
   hasParted: boolean
   /** Whether it has never been connected. */
   isOnlySighted: boolean
-  /** When the first dial since then failed, in milliseconds. */
+  /**
+   * When dials to the peer began to fail, in milliseconds. Undefined if none has failed since it
+   * was last reached.
+   */
   failingSinceMs: number | undefined
 }
 
@@ -89,7 +95,8 @@ export class Roster {
   hasSelf = true
   /**
    * Nodes that are missing from the roster because they do not answer, and when they last failed.
-   * Only objects that measure read this.
+   * This serves only objects that measure the network, which may ask such nodes too
+   * (`Overlay.withSilent`).
    */
   readonly silent = new LruMap<NodeId, number>(MAX_SILENT)
   readonly #selfPosition: Uint8Array
@@ -235,6 +242,7 @@ export class Roster {
     return count
   }
 
+  /** Drops a node by rule 4. Returns false if all nodes that could be dropped are connected. */
   #makeRoom(source: Holder): boolean {
     const all = [...this.#peers.values()]
     const own = all.filter((peer) => peer.source === source)

@@ -1,20 +1,22 @@
-// Tracks the standing of nodes in the overlay: which are visiting nodes, how long each home has
-// been there, and this node's own role. A visiting node takes part, but is the home of no key and
-// the member of no group. That role exists because most nodes of an open network stay only briefly,
-// and their objects would be lost with them. This node's roles:
+// Tracks the "standing" of the nodes in the overlay, which means their role and their age: which
+// are visiting nodes, and how long each home has been there. It also decides this node's own role.
+// A visiting node takes part, but is the home of no key and the member of no group. That role
+// exists because most nodes of an open network stay only briefly, and their objects would be lost
+// with them. This node's roles:
 //
 //   probation ──► home ──► leaving
 //   visitor
 //
 //   probation   A newcomer to an established network is a visiting node for `probationMs`, or until
-//               the network runs short of homes. One with another quorum would keep the wrong
-//               copies, so it waits until the network cannot do without it.
+//               the network runs short of homes. A newcomer whose N, R or W differ from the
+//               network's is "outvoted" (../peers/quorum-vote.ts). It would keep the wrong copies,
+//               so it waits until the network cannot do without it.
 //   leaving     A visiting node again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
 // A home is "new" for `probationMs` after this node has met it. A new home is "early" if it came
 // before its neighbours held any copy, and "late" if it came empty after that. Reads use these to
-// find the former homes of a key (replication/src/coordinate/quorum-read.ts).
+// find the former homes of a key (replication/src/coordinate/read/former-homes.ts).
 //
 // Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree
 // on it. How long this node has known another affects only its local decisions: when to drop an old
@@ -96,8 +98,9 @@ const VISITORS = 8_192
 
 const NOBODY: readonly NodeId[] = []
 
+/** The progress of a leaving node, which gives its copies and places in groups to other nodes. */
 interface Handover {
-  /** The operator has asked for it. */
+  /** Whether the node leaves permanently, because its operator has asked for that. */
   readonly isForGood: boolean
   readonly until: Millis
   checkAt: Millis
@@ -131,19 +134,22 @@ export class Standing {
   /** Whether copies may have been stored before this node became a home. */
   #mayLackCopies = false
   #probationEndsAt: Millis = 0
+  /** When the current shortage of homes began. Undefined if there is none. */
   #shortSince: Millis | undefined
   /**
-   * This node on probation has lost all homes, and so is probably offline. As a home it would take
-   * every key for free, and later vote for its own objects.
+   * Whether this node is on probation and has lost all homes, so that it is probably offline. Its
+   * probation cannot end meanwhile. As the only home, it would consider every key unused, and later
+   * vote for the objects that it had created.
    */
   #isCutOff = false
-  /** With fewer homes up, the network is short of them, since `#shortSince`. See RESERVE. */
+  /** The network is short of homes while fewer than this many are up. See RESERVE. */
   #homesNeeded = 0
   /**
    * The network's N, R and W, if they differ from this node's and it has to yield to them. The node
    * is then "outvoted".
    */
   #outvotedBy: QuorumSettings | undefined
+  /** When this node, as a visiting node, next looks for new homes. */
   #exploreAt: Millis = 0
   #handover: Handover | undefined
 
@@ -175,8 +181,12 @@ export class Standing {
   }
 
   /**
-   * Whether the node is new, and not merely because this one is. A late node meets old and new
-   * nodes in any order, so it goes by their word.
+   * Whether the node is a latecomer: it is really new, and does not just seem so because this node
+   * has only recently met it.
+   *
+   * Usually that means that this node met it well after the first homes. If this node is late
+   * itself, it meets old and new homes in any order. It then goes by what each said of itself
+   * (`metAs`).
    */
   isLatecomer(node: NodeId): boolean {
     const since = this.#init.tenures.homeSince(node) ?? Number.POSITIVE_INFINITY
@@ -192,9 +202,11 @@ export class Standing {
   }
 
   /**
-   * Whether this node came empty, and may have yet to meet all nodes that have acknowledged a
-   * write. That the nodes it has met are empty proves nothing on an open network, where they may be
-   * joining too. In a private cluster they are taken for its founders.
+   * Whether this node has just started empty, and may not have met all nodes that have acknowledged
+   * a write. It then cannot be sure that an object does not exist.
+   *
+   * If all nodes that it has met are empty too, that proves nothing in an open network, where they
+   * may be joining as well. In a private cluster they are assumed to be the cluster's first nodes.
    */
   get isJoining(): boolean {
     const { self, isFresh } = this.#init
@@ -204,25 +216,28 @@ export class Standing {
   }
 
   /**
-   * Whether this node is joining, and no bootstrap node has answered. Its peers have then joined
-   * through it, and cannot know that a network lies beyond.
+   * Whether this node is joining, and no bootstrap node has answered. Its peers, if any, have then
+   * joined through this node. They cannot know that there is a network, perhaps with data, at the
+   * bootstrap addresses.
    */
   get isStranded(): boolean {
     return this.#unmet === Number.POSITIVE_INFINITY && this.isJoining
   }
 
+  /** Whether this node has met no other home yet, or its first one less than MEETING_MS ago. */
   get #hasJustArrived(): boolean {
     const now = this.#init.now()
     return now < (this.#metHomesAt ?? now) + MEETING_MS
   }
 
+  /** Whether W or more neighbours are still unmet, so that a write may be stored only at those. */
   get #missesQuorum(): boolean {
     return this.#unmet >= this.#init.options.quorum.w && this.#hasJustArrived
   }
 
   /**
-   * Whether latecomers may hide the former homes. A lookup finds only the k nearest nodes, so this
-   * node has to wait until the former homes hand over.
+   * Whether so many latecomers have joined that they may hide the former homes of a key. A lookup
+   * finds only the k nearest nodes, so this node then has to wait until the former homes hand over.
    */
   get #isInCrowd(): boolean {
     const homes = [...this.#neighbours.keys()]
@@ -231,8 +246,8 @@ export class Standing {
   }
 
   /**
-   * Whether the node became a home after the other. This node cannot tell for those that were there
-   * when it came.
+   * Whether the node became a home after the other. False if that is unknown, as for the nodes that
+   * were already there when this node joined.
    */
   cameAfter(node: NodeId, other: NodeId): boolean {
     const [since, earlier] = [
@@ -245,8 +260,8 @@ export class Standing {
 
   /**
    * Whether this node is new, but became a home before its neighbours held any copy. If that is
-   * true of all homes of a key, it has no former ones. So a network whose nodes have started
-   * together need not ask them all whether a key is free.
+   * true of all homes of a key, the key has no former homes. So in a network whose nodes have
+   * started together, a read of an absent key need not ask all nodes.
    */
   isEarly(): boolean {
     const { self } = this.#init
@@ -273,8 +288,9 @@ export class Standing {
   }
 
   /**
-   * For a visitor of a network with fewer copies than its own N: that network's quorum, raised to
-   * the numbers that the program has named.
+   * The quorum for a node that was started as a visiting node, if the network has a smaller N than
+   * its own. That is the network's quorum, raised to any numbers that the program has set
+   * explicitly. Otherwise undefined.
    */
   get smallerQuorum(): Quorum | undefined {
     const { isVisitor, quorum, namedQuorum = quorum } = this.#init.options
@@ -285,8 +301,8 @@ export class Standing {
 
   /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
   hasProved(node: NodeId): boolean {
-    // An outvoted home cannot tell which copies the others expect of it, so it relies on nobody,
-    // and keeps them all.
+    // An outvoted home cannot tell which copies the others expect of it, so it relies on no other
+    // node, and keeps all its copies.
     if (this.#outvotedBy !== undefined && this.#role === 'home') return false
     return !this.#isOpen || !this.isNew(node)
   }
@@ -314,7 +330,11 @@ export class Standing {
     return this.#isOpen && probationMs > 0 && settled.length >= quorum.n
   }
 
-  /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
+  /**
+   * Replaces the known homes with those that the overlay knows now.
+   * @param unmet see `#unmet`
+   * @returns whether the overlay has forgotten a home that is down
+   */
   neighbours(neighbours: readonly Neighbour[], unmet = 0): boolean {
     const { tenures, isDown } = this.#init
     const before = this.#neighbours
@@ -381,22 +401,28 @@ export class Standing {
     this.countHomes()
   }
 
-  /** To be called when a node goes down or comes up. */
+  /**
+   * Decides whether the network is short of homes, which can end a probation early. To be called
+   * when a node goes down or comes up.
+   */
   countHomes(): void {
     const { options, now } = this.#init
     if (!this.#isWaiting) return
     const [homes, { n }] = [this.#homesUp.length, options.quorum]
-    // The need is the most homes that were ever up, but from N to RESERVE × N. An outvoted node
-    // needs only the usual R and W, and the smaller of both Ns.
+    // `#homesNeeded` is the most homes that were ever up, but at least N and at most RESERVE × N.
+    // For an outvoted node it is the largest of the network's R, the network's W, and the smaller
+    // of the two Ns.
     if (this.#outvotedBy === undefined)
       this.#homesNeeded = Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
     else {
       const [usualN, usualR, usualW] = this.#outvotedBy
       this.#homesNeeded = Math.max(usualR, usualW, Math.min(usualN, n))
     }
-    // The homes come back one by one, so the shortage counts from the first.
+    // A node that was cut off gets its homes back one by one. The shortage starts again with the
+    // first of them, so that the others have time to return.
     if (this.#isCutOff && homes > 0) this.#shortSince = undefined
-    // Homes that leave in order are not down, and need a successor.
+    // Homes that have left gracefully do not count as down. They need a successor, so this node is
+    // not cut off then.
     this.#isCutOff =
       this.#role === 'probation' &&
       homes === 0 &&
@@ -407,10 +433,11 @@ export class Standing {
   }
 
   /**
-   * This node is about to stop, and may not come back. With fewer than N other homes, only a node
-   * on probation can take its place.
-   * @param isForGood it certainly stays away, and so hands over in any network, for as long as that
-   *   makes progress
+   * Begins the handover, because this node is about to stop and may not come back. A mere stop
+   * hands over only in an open network, and only if there is a successor: N other homes, or a node
+   * that may be on probation.
+   * @param isForGood whether the node certainly stays away. It then hands over in any network, for
+   *   as long as that makes progress
    */
   leave(isForGood = false): void {
     const { options, now, emit } = this.#init
@@ -445,6 +472,10 @@ export class Standing {
     const timeoutMs = hasSuccessor ? stalled : HANDOVER_MS.lonely
     const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
     const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + timeoutMs)
+    /**
+     * Whether a successor still needs this node: to find the other successors through it, or
+     * because the successor is still on probation.
+     */
     const isAwaited =
       now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
     // When all nodes stop together, nobody is left to take anything.
@@ -517,6 +548,7 @@ export class Standing {
     return this.#init.tenures.metAt
   }
 
+  /** Whether this node is a visiting node, other than one that is leaving. */
   get #isWaiting(): boolean {
     return this.#role === 'probation' || this.#role === 'visitor'
   }

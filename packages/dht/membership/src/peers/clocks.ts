@@ -3,7 +3,7 @@
 // Each reply to a ping (a pong) carries its sender's wall clock. A time counts as right if the
 // peers that agree on it are more than half of all nodes. This node counts towards the total, but
 // has no vote. So two nodes alone cannot tell which of them is wrong, and no single peer can
-// convince a node that its clock is.
+// convince a node that its clock is wrong.
 //
 // Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set
 // back is noticed at once. If it jumps forwards, it was set, or the machine has slept while the
@@ -13,6 +13,9 @@
 // Without a majority, the node falls back on the last time that it had reason to trust, as NTP does
 // in holdover. While its own clock differs from that, it is in doubt, and does nothing that cannot
 // be undone. The doubt ends when peers confirm the new time, or times out.
+//
+// An "offset" is a wall clock minus this node's monotonic clock. It stays constant until that wall
+// clock is set, so offsets from different moments can be compared.
 
 import { type ClockSample, LruMap, type Millis } from '@halley/basics'
 import { CLOCK_SKEW_MS, type NodeId, TIMED_PING } from '@halley/model'
@@ -38,8 +41,8 @@ const UNCHECKED_MS = 5_000
 const CLOCK_PING = 2 * TIMED_PING
 
 /**
- * The node's own clock is finer than any sample, so it is shown if it is this close to that of the
- * majority.
+ * `majorityTime` returns this node's own wall clock if that is within this of the majority's time,
+ * because it is more precise than any sample.
  */
 const CLOSE_MS = 250
 
@@ -60,6 +63,7 @@ export class PeerClocks {
    * The last offset that there was reason to trust, and for how long it overrules the wall clock.
    */
   #holdover: { readonly offset: Millis; readonly forMs: Millis } | undefined
+  /** Since when the wall clock differs from `#holdover`. Undefined while there is no doubt. */
   #doubtedSince: Millis | undefined
   #startedAt: Millis | undefined
   /** For each peer: its wall clock minus this node's monotonic clock. */
@@ -87,8 +91,8 @@ export class PeerClocks {
   }
 
   /**
-   * Asks at once, unless the peers so far confirm this node's clock. It may have started with a
-   * wrong one, or the first few peers may be wrong.
+   * Asks a new peer for its clock, unless the other peers already confirm this node's. This node
+   * may have started with a wrong clock, or its first few peers may be wrong.
    */
   connected(peer: NodeId, now: Millis): void {
     const isConfirmed =
@@ -129,6 +133,7 @@ export class PeerClocks {
     while (this.#unasked.length > 0) this.measure(this.#unasked.pop() as NodeId, 0, now)
   }
 
+  /** Records a reading of a peer's clock, and counts the majority again. */
   heard(peer: NodeId, sample: ClockSample): void {
     this.samples.delete(peer)
     this.samples.set(peer, sample)
@@ -207,8 +212,8 @@ export class PeerClocks {
 
   /**
    * The time for code that runs outside a Raft group, but has to agree with the groups' clocks.
-   * Like those, it also corrects less than a minute, and in a doubt takes the earlier time, which
-   * reveals nothing too soon.
+   * Like those clocks, and unlike `aheadBy`, it also corrects differences of less than a minute.
+   * During a doubt it is the earlier of the two times, so that nothing is revealed too soon.
    */
   majorityTime(now: Millis, wall: Millis): Millis {
     const suspected = this.suspectedAheadBy(now, wall)
@@ -234,14 +239,16 @@ export class PeerClocks {
   }
 
   /**
-   * By how much the time of most nodes has jumped forwards since the start. They may share a wrong
-   * source, or this machine may have slept. A jump counts once this node's clock has made it too,
-   * because until then that clock holds the confirmed time back.
+   * By how much the time of most nodes has jumped forwards since the start. Such a jump happens if
+   * those nodes share a wrong time source, or if this machine has slept. It counts only once this
+   * node's own clock has jumped too. Until then `confirmedTime` does not include it, because that
+   * is never ahead of this node's clock.
    */
   get leaptMs(): Millis {
     return Math.max(0, this.#leaptMs - Math.max(0, skew(this.#agreedOffset, this.#ownOffset)))
   }
 
+  /** Makes this offset the one to fall back on without a majority, and ends any doubt. */
   #trust(offset: Millis): void {
     if (this.#holdover?.forMs === DOUBT_MS)
       this.#leaptMs += Math.max(0, skew(offset, this.#holdover.offset))
@@ -272,8 +279,8 @@ export class PeerClocks {
       if (size > largest.size) largest = { start, size }
     }
     const allNodes = sorted.length + 1
-    // Between two in the middle, this node's clock decides. Otherwise half of the peers could
-    // overrule it.
+    // A group of even size has two middle values. The median is then the point between them that is
+    // nearest to this node's clock. Otherwise half of the peers could overrule this node.
     const [lower = 0, upper = 0] = [largest.size - 1, largest.size].map(
       (at) => sorted[largest.start + (at >> 1)]
     )
@@ -302,6 +309,10 @@ function offsetOf({ wall, askedAt, heardAt }: ClockSample): Millis {
   return wall - (askedAt + heardAt) / 2
 }
 
+/**
+ * By how much the first offset is ahead of the second. 0 if they differ by less than CLOCK_SKEW_MS,
+ * or if the first is unknown.
+ */
 function skew(agreedOffset: Millis | undefined, ownOffset: Millis): Millis {
   const ahead = Math.round((agreedOffset ?? ownOffset) - ownOffset)
   return Math.abs(ahead) < CLOCK_SKEW_MS ? 0 : ahead

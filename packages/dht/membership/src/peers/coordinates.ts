@@ -3,7 +3,8 @@
 //
 // Imagine a spring between each pair of nodes, as long as their round trip. Each sample moves this
 // node a little along one spring. It moves further if its own coordinate is uncertain, and if the
-// peer's is certain (sections 3.3 and 3.5). Section 5.4 explains the height.
+// peer's is certain (sections 3.3 and 3.5). A coordinate is a vector and a height. The height is
+// the delay of the node's own access link, which every message has to pass (section 5.4).
 //
 // The paper assumes honest nodes and clean samples. Without them, some more rules are needed:
 //
@@ -58,7 +59,7 @@ export class Coordinates {
   #height = MIN_HEIGHT
   #error = 1
   #samples = 0
-  /** Every request carries it, and only a sample changes it. */
+  /** Cache of `own`. Every request carries that, and only a sample changes it. */
   #rounded: Coordinate | undefined
   /** How hard the last samples pulled, in milliseconds. */
   readonly #pulls: number[] = []
@@ -132,6 +133,7 @@ export class Coordinates {
       this.#vector[at] = clamp((this.#vector[at] as number) + (by * (drawn[at] as number)) / length)
   }
 
+  /** Records a pull, and returns it limited by MAX_PULL. */
   #limited(pull: number): number {
     this.#pulls.push(Math.abs(pull))
     if (this.#pulls.length > PULLS) this.#pulls.shift()

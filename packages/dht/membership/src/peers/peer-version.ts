@@ -19,6 +19,7 @@ export interface PeerVersion {
 /** The previous release, which is the oldest that may be in a cluster with this one. */
 export const OLDEST_PEER: PeerVersion = { version: '0.9.0', forms: 41 }
 
+/** The protocol level of this release. */
 export const OWN_LEVEL: number = 42
 
 /** The level from which a peer answers the message `read-many`. */

@@ -14,7 +14,7 @@ export interface PeersInit extends PeerVersionsInit {
   readonly options: LivenessOptions & CoordinatesOptions
   /** A random number, new at each start. */
   readonly boot: number
-  /** The wall clock (see basics/time.ts). */
+  /** The wall clock (see basics/src/time.ts). */
   readonly wall: () => Millis
   readonly emit: (effect: PeersEffect) => void
 }
@@ -23,7 +23,9 @@ export type PeersEffect =
   | Exclude<LivenessEffect, { readonly type: 'probe' }>
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
 
-/** As many as the overlay's roster holds. */
+/**
+ * How many parted peers are remembered (see `hasParted`): as many as the overlay's roster holds.
+ */
 const PARTED = 4_096
 
 export class Peers {
@@ -75,14 +77,17 @@ export class Peers {
     return this.#connected.values().every((peer) => this.liveness.isDown(peer))
   }
 
-  /** Whether the peer is well, but a message to it would have to open a channel. */
+  /**
+   * Whether the peer has "parted": it counts as up, but a message to it would have to open a
+   * channel.
+   */
   hasParted(peer: NodeId): boolean {
     return this.#parted.peek(peer) === true
   }
 
   /**
-   * The idle channel was closed, or the peer has told its `version` without one. Measuring the peer
-   * would only open another.
+   * The peer has parted: its idle channel was closed, or it has told its `version` without a
+   * channel. It is no longer measured, because a ping would open another channel.
    */
   parted(peer: NodeId, now: Millis, version?: PeerVersion): void {
     if (version !== undefined) this.versions.met(peer, version)

@@ -48,8 +48,12 @@ export class QuorumVote {
   agreed: QuorumSettings | undefined
   /** The quorum that this node has to yield to, if any. */
   outvotedBy: QuorumSettings | undefined
+  /** Whether this node's own quorum does not count in the votes of others (rule 4). */
   abstains = false
-  /** A private cluster can become an open network (peer-rules.ts). */
+  /**
+   * Whether the network is open. A private cluster can become open while the node runs
+   * (model/src/peers/peer-rules.ts).
+   */
   isOpen: boolean
   readonly #own: Vote & { readonly quorum: QuorumSettings }
   /**
@@ -71,12 +75,14 @@ export class QuorumVote {
   }
 
   /**
+   * Counts the votes, and sets `outvotedBy`, `agreed` and `abstains`.
    * @param others one vote for each connected home
-   * @param isHome whether this node is one. A visiting node may not have met the homes that it
-   *   follows yet.
+   * @param isHome whether this node is a home. A visiting node keeps the quorum that it was told,
+   *   because it may not have met the homes with that quorum yet.
    */
   count(others: readonly Vote[], isHome: boolean): void {
     const [own, told] = [this.#own.quorum, this.#told]
+    /** Whether some home still has the quorum that this node was told, or no home is connected. */
     const isHeld =
       others.length === 0 || others.some(({ quorum }) => quorum?.join() === told?.join())
     const isFollowing = told !== undefined && isHeld
@@ -89,7 +95,10 @@ export class QuorumVote {
     this.abstains = isFollowing && this.outvotedBy !== undefined
   }
 
-  /** A tie goes to the home with the smallest id, so that all nodes come to the same result. */
+  /**
+   * Finds the winning quorum by rules 2 and 3. A tie goes to the home with the smallest id, so that
+   * all nodes come to the same result.
+   */
   #tally(
     others: readonly Vote[],
     isHome: boolean

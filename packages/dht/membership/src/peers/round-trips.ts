@@ -54,7 +54,7 @@ const SAMPLES = 4
  */
 const MAX_UNANSWERED = 3
 
-/** The first pings follow each other this many times faster. */
+/** The first FIRST_PINGS pings are sent FIRST_FASTER times as often as later ones. */
 const FIRST_PINGS = 32
 const FIRST_FASTER = 10
 

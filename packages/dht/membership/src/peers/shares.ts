@@ -1,4 +1,6 @@
-// Divides a limited resource so that no peer and no address can take all of it.
+// Divides a limited number of slots, such as connections or places in the roster, so that no peer
+// and no IP address can take all of them. Each slot is charged to its "holders": a peer, an
+// address, or both.
 //
 // A holder gets another slot only while it holds less than a multiple of what is still free (a
 // dynamic threshold, as in the packet buffers of switches). So one peer gets at most two thirds,

@@ -1,5 +1,5 @@
-// Knows since when each neighbour has been a home, and since when it has been up. Membership and
-// replication share one instance, and keep no such times of their own.
+// Records since when each neighbour has been a home (its "tenure"), and since when it has been up.
+// Membership and replication share one instance, and keep no such times of their own.
 //
 //   the overlay knows the node   ├────────────────────────────────────────►   homeSince
 //   the node is up               ├───────────────┤        ├───────────────►
@@ -11,15 +11,18 @@ import type { Key, NodeId } from '@halley/model'
 import { firstWord, MEETING_MS, type Neighbour, positionOf, TRANSITION_MS } from '@halley/model'
 
 /**
- * Homes that have come up lately: the first 32 bits of the position, and the time by the wall
- * clock.
+ * The homes that have come up lately, as a node stores them for its next start. Each is identified
+ * by its `word`, the first 32 bits of its position. `at` is the time by the wall clock.
  */
 export type Arrivals = readonly (readonly [word: number, at: Millis])[]
 
 export interface TenuresInit {
   readonly self: NodeId
   readonly options: { readonly graceMs: Millis }
-  /** What this node had stored when it stopped. */
+  /**
+   * What this node had stored when it stopped: the words of the homes that it knew, and which of
+   * them had come up lately.
+   */
   readonly uptime?:
     | {
         readonly outages?: { readonly homes: readonly number[] } | undefined
@@ -30,17 +33,20 @@ export interface TenuresInit {
   readonly wall: () => Millis
 }
 
+/** The current period in which a home is up. */
 interface Stay {
   /** The first 32 bits of the node's position. */
   readonly word: number
   readonly since: Millis
   /**
-   * Earlier than `since` for a former neighbour that this node has met again soon after a restart.
-   * It counts as having stayed up.
+   * Since when the home is assumed to be up. Usually that is `since`. It is earlier for a neighbour
+   * from before this node's restart, if the two met again soon after it. Such a neighbour counts as
+   * having stayed up meanwhile.
    */
   readonly steadySince: Millis
 }
 
+/** How many homes are remembered after they have gone down. */
 const PEERS = 8_192
 
 export class Tenures {
@@ -81,8 +87,9 @@ export class Tenures {
   }
 
   /**
-   * How long the node has been up, if it has stayed since this node stopped. Infinite for a former
-   * neighbour that had not come lately.
+   * How long a home has been up, according to what this node had stored, and assuming that it has
+   * stayed up since. 0 if it was no neighbour then. Infinite if it was one, and was not among the
+   * recent arrivals.
    */
   #storedAgeOf(word: number): Millis {
     const { uptime, wall } = this.#init
@@ -115,7 +122,10 @@ export class Tenures {
     return this.#up.has(node) || this.wentAt(node) !== undefined
   }
 
-  /** Those of the homes that have come up lately, to be stored. */
+  /**
+   * The arrivals to store: those of these homes (given by their words) that have come up within
+   * TRANSITION_MS.
+   */
   arrivals(homes: readonly number[]): Arrivals {
     const [now, wall] = [this.#init.now(), this.#init.wall()]
     return [...this.#up.values()].flatMap(({ word, steadySince }) =>
@@ -126,11 +136,16 @@ export class Tenures {
   }
 
   /**
-   * Whether the node has not been a home or stand-in of the key lately: N nearer nodes have been up
-   * throughout TRANSITION_MS. A node that was away could hand nothing over. So if it went within
-   * the grace time, it is judged by the situation when it went.
+   * Whether the node's time as a home or stand-in of the key is over. That is so if N nodes that
+   * are nearer to the key have been up for all of the last TRANSITION_MS. Replication asks this
+   * before it accepts a copy from the node (replication/src/replica/senders.ts).
    *
-   * @param isAbsent whether a node that is up takes no copies
+   * A node that was down could not hand its copies over. So if it went down within the grace time,
+   * and is still down or only just back, it is judged by the moment at which it went down. If it
+   * has been down for longer than the grace time, its time is over.
+   *
+   * @param isAbsent whether a node takes no copies although it is up. It then does not count as
+   *   nearer
    */
   isOver(node: NodeId, key: Key, n: number, isAbsent: (node: NodeId) => boolean): boolean {
     const now = this.#init.now()

@@ -1,6 +1,6 @@
 // Tracks which version of Halley each peer runs, and the lowest protocol level among the members. A
-// node's status shows both. A release that adds formats may store them only once `readByAll` has
-// its level.
+// node's status shows both. A release that adds formats may store data in them only once
+// `readByAll` has reached that release's level.
 //
 // A node counts with the level that it announced last. The members' levels are stored, so neither
 // their being down nor a restart of this node changes an answer. These are the members:
@@ -72,6 +72,7 @@ export class PeerVersions {
     return this.#summarize().stored
   }
 
+  /** This node has started. The stored members count as lost until they connect. */
   started(now: Millis): void {
     for (const node of this.members) this.lost(node, now)
   }
@@ -124,8 +125,8 @@ export class PeerVersions {
     const stored = new Map<NodeId, PeerVersion>()
     let readByAll = this.#ownLevel
     for (const [node, version] of this.#members) {
-      // A member whose stored level is below OLDEST_PEER, or unknown, can come back only with that
-      // level.
+      // A level that is unknown or below OLDEST_PEER counts as that of OLDEST_PEER. Such a member
+      // is refused until it has been upgraded.
       readByAll = Math.min(readByAll, Math.max(version?.forms ?? 0, OLDEST_PEER.forms))
       if (version !== undefined && this.#init.cluster !== 'open overlay') stored.set(node, version)
     }

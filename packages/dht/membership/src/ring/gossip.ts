@@ -11,8 +11,9 @@
 // up, sometimes one that is down, in case it is back, and sometimes an outsider. An outsider is a
 // seed (a bootstrap node) or a connected node that is not known to be a member. Through outsiders,
 // two rings that formed separately find each other (section 4.8.2). Nodes that start together may
-// form such rings, so each outsider is asked as soon as it is connected. If an early round
-// overtakes its answer, it is asked again in the next regular one.
+// form such rings, so each outsider is asked as soon as it is connected. Only the answer to the
+// latest round is awaited. So if a round is brought forward before an outsider has answered, that
+// outsider is asked again in the next regular round.
 import type { Deadline, Millis, Prng } from '@halley/basics'
 import { GOSSIP_MEMBERS, type Member, type Message, type NodeId } from '@halley/model'
 import type { GossipCounts } from '../counts.ts'
@@ -45,7 +46,7 @@ export interface GossipInit {
   readonly send: (to: NodeId, message: Message) => void
   /** Another node sent these members. */
   readonly learn: (members: readonly Member[]) => void
-  /** The node knows this node's own record. */
+  /** Called when another node turns out to have the current record of this node. */
   readonly agreed: (node: NodeId) => void
 }
 

@@ -85,7 +85,7 @@ export class Membership {
   #isOwnDurable = false
   /** A write of the membership is in flight. */
   #isStoring = false
-  /** The members have changed since that store. */
+  /** Whether the members have changed since the last write began. */
   #hasChanged = false
   /** When a write that the disk has refused is retried. No other begins before. */
   #storeAt: Millis | undefined

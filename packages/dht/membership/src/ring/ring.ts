@@ -104,7 +104,7 @@ export class Ring implements Ranges {
 
   /**
    * The ranges of keys of which this node is among the first `n`. Neighbouring partitions with the
-   * same homes are joined to one range.
+   * same homes are joined into one range.
    */
   of(n: number): readonly Range[] {
     this.#ranges[n] ??= this.#find(n, (homes) => homes.includes(this.#self))
@@ -161,6 +161,10 @@ export class Ring implements Ranges {
     return shares
   }
 
+  /**
+   * Computes a partition's preference list: the best bidder of each zone, then the second best, and
+   * so on.
+   */
   #rank(partition: number): NodeId[] {
     const best = this.#zones.map((): Bid[] => [])
     for (const { id, zone, tokens } of this.#bidders)
