@@ -38,7 +38,8 @@ function hasHost(address: Multiaddr): boolean {
 }
 
 /**
- * libp2p would dial Unix sockets too, so a peer could send this node to any program on its machine.
+ * Addresses of Unix sockets are refused. libp2p would dial them, so a peer could direct this node
+ * to any program on this machine.
  */
 function isUnix(address: Multiaddr): boolean {
   return namesIn(address).includes('unix')
@@ -161,9 +162,9 @@ const ADDRESS_CHARACTERS = 400
 
 /**
  * The usable ones among the addresses that a peer names, as text, bytes or multiaddrs. Every
- * address from a peer passes here before it reaches a program or libp2p. One is kept even if no
- * transport of this node can dial it: other nodes ask for it, and all nodes have to agree on which
- * peers have addresses, and so store objects.
+ * address from a peer passes here before it reaches a program or libp2p. An address is kept even if
+ * no transport of this node can dial it. Other nodes may ask for it. And only peers with addresses
+ * store objects, so all nodes have to agree on which peers have any.
  */
 export function peerAddresses(named: readonly unknown[]): Multiaddr[] {
   return named.flatMap((one) => {
@@ -204,16 +205,16 @@ const usableText = memoize(64, (text: string): Multiaddr | undefined => {
 })
 
 /**
- * Whether libp2p's peer store may take the address, from whichever source. One that it cannot read
- * back would make `all` throw for good.
+ * Whether libp2p's peer store may take the address, from whichever source. If the store held an
+ * address that it cannot read back, `peerStore.all()` would always throw.
  */
 export function isStorable(address: Multiaddr): boolean {
   return storedForm(address.toString())?.equals(address) === true
 }
 
 /**
- * The address as it comes back from its bytes. Undefined if it comes back as another or not at all,
- * has an invalid peer id, or is a Unix socket's.
+ * The address after it was encoded to bytes and decoded again, as in the peer store. Undefined if
+ * that fails or changes it, if it has an invalid peer id, or if it is a Unix socket's.
  */
 const storedForm = memoize(64, (text: string): Multiaddr | undefined => {
   try {

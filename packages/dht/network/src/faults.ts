@@ -41,7 +41,7 @@ export function watchStreams(libp2p: Libp2p, onFault: (fault: NetworkError) => v
       const reason = error.message.slice(0, REASON_CHARACTERS).replace(/[^ -~]/g, '?')
       const where = { peer: connection.remotePeer.toString(), protocol: stream.protocol }
       onFault(new NetworkError(code, reason, { ...details, ...where }, error))
-      // The muxer may be in the middle of a frame.
+      // The connection is closed later, because the muxer may be in the middle of a frame.
       queueMicrotask(() => hangUp(connection, 'the peer broke the protocol'))
     })
     next(stream, connection)

@@ -3,7 +3,7 @@
 //
 // A proxy appends the address of its own client to a header such as `X-Forwarded-For`. Any client
 // can write that header too, so an entry (a hop) is trusted only if it comes from a proxy that the
-// operator has listed. The hops are therefore read from the right:
+// operator has listed. The hops are therefore read from right to left:
 //
 //   X-Forwarded-For: 192.0.2.66, 203.0.113.9, 10.0.0.2
 //   from 10.0.0.1, with 10.0.0.0/8 listed  ─►  the client is 203.0.113.9

@@ -29,9 +29,10 @@ export function machineAddresses(): NetworkInterfaceInfo[] {
 }
 
 /**
- * The descriptors that inbound connections leave free: a share of the limit, up to a maximum. Peers
- * leave enough for files, threads and dials. Clients leave as many again for peers. The reserves
- * are small, because each costs connections that the process could have served.
+ * The descriptors that inbound connections leave free: a share of the limit, up to a maximum.
+ * Connections of peers leave enough for files, threads and dials. Connections of clients leave
+ * twice as many, so that peers can still connect. The reserves are small, because each costs
+ * connections that the process could have served.
  */
 const RESERVES = { client: { share: 1 / 16, most: 64 }, peer: { share: 1 / 32, most: 32 } } as const
 

@@ -99,7 +99,7 @@ import { answerToSee } from './reach/udp-socket.ts'
 import { Upnp } from './reach/upnp.ts'
 
 const AGENT = 'halley'
-/** `revision` changes at least this often (port.ts). */
+/** `Network.revision` (port.ts) changes at least this often. */
 const REVISION_MS = 60_000
 /**
  * How long a peer has to answer the probe (a test read, peers/probe.ts) before it is asked again,
@@ -255,7 +255,7 @@ interface HostParts {
 
 class Libp2pNetwork implements Network {
   readonly self: NodeId
-  /** Whether anybody has accepted a connection from this node. */
+  /** Whether any address has accepted a transport connection from this node. */
   hasReachedAddress = false
   /** Undefined in a ring, which makes no lookups of keys. */
   readonly #datagrams: Datagrams | undefined
@@ -389,8 +389,9 @@ class Libp2pNetwork implements Network {
         onBytesOf(connection, delayed)
         void this.#punch.prepare(connection)
       } else if (this.#presence.hasParted(peer)) {
-        // A request waits for this connection, which on a long route takes more time than a peer
-        // has for an answer.
+        // The peer's idle connection was closed, and a request now waits for this new one. On a
+        // long route, the handshake takes longer than the request's timeout. So each arrival of
+        // bytes is reported as a delay, for up to `dialTimeoutMs`.
         delayed()
         setTimeout(onBytesOf(connection, delayed), tuning.dialTimeoutMs).unref()
       }
@@ -577,6 +578,7 @@ class Libp2pNetwork implements Network {
     this.#role.set(!stores)
   }
 
+  /** Registers the handlers of Halley's protocols. To be called before the host starts. */
   async acceptStreams(): Promise<void> {
     await this.#access.guard()
     const host = this.#host
@@ -602,9 +604,11 @@ class Libp2pNetwork implements Network {
   }
 
   /**
-   * Opens the UDP ports: for lookups beside each plain TCP port, and beside the first port of each
-   * IP version so that peers can learn their addresses for hole punching. That of IPv4 is also the
-   * one for UPnP.
+   * Opens a UDP port with the same number as a TCP port:
+   * - for lookups, beside each plain TCP port;
+   * - for hole punching, beside the first port of each IP version that is not on loopback. Peers
+   *   ask there for their public addresses. With `upnp`, the router is asked to forward that of
+   *   IPv4.
    */
   async openPorts(
     listen: readonly string[],
@@ -630,6 +634,10 @@ class Libp2pNetwork implements Network {
     }
   }
 
+  /**
+   * Dials the bootstrap addresses, and the nodes that this one had `met` in its previous run.
+   * Resolves when the first lookup has ended, or when waiting longer is of no use.
+   */
   async join(
     bootstrap: readonly string[],
     met: ReadonlyMap<NodeId, readonly string[]>,
@@ -785,8 +793,8 @@ class Libp2pNetwork implements Network {
    * and infinite while no bootstrap node has answered.
    */
   get unmet(): number {
-    // The network behind a silent bootstrap address may have all the data, if the nodes that have
-    // answered have none.
+    // If all nodes met so far are empty, the data may be in a network behind a bootstrap address
+    // that has not answered yet.
     const awaitsNetwork =
       this.#presence.awaitsBootstrap &&
       [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')

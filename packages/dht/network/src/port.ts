@@ -53,7 +53,8 @@ export interface Network {
   closest(key: string, count: number, options?: ClosestOptions): NodeId[] | Promise<NodeId[]>
 
   /**
-   * Adds to a key's list the nodes that it lacks because they have lately not answered this node.
+   * Adds to a list from `closest` the nodes that would be in it if they had answered this node
+   * lately.
    */
   withSilent?(key: string, list: readonly NodeId[]): NodeId[]
 
@@ -110,12 +111,12 @@ export interface Network {
    */
   refusedPeers?(): ClusterClash[]
 
-  /** What the last dial of each bootstrap address came to. Absent for a network in memory. */
+  /** The outcome of the last dial of each bootstrap address. Absent for a network in memory. */
   readonly bootstrapDials?: ReadonlyMap<string, string>
 
   /** Whether others can dial this node, and what it relays. Absent for a network in memory. */
   reach?(): ReachView
-  /** The same as in `reach`, which is too dear for every health check. */
+  /** `ReachView.cutOffFrom` alone, because `reach` costs too much for every health check. */
   readonly cutOffFrom?: IpFamily | undefined
   /**
    * Whether this node has yet to get an address that others can dial, as right after a start behind

@@ -100,7 +100,9 @@ export const OPEN_PROTOCOLS: ReadonlySet<string> = new Set([
   INTRODUCTION_PROTOCOL
 ])
 
-/** Halley's limits apply only to these. */
+/**
+ * Halley's own protocols. Its limits, and its checks for faults (faults.ts), apply only to these.
+ */
 export const HALLEY_PROTOCOLS: ReadonlySet<string> = new Set([
   HANDSHAKE_PROTOCOL,
   INTRODUCTION_PROTOCOL,
@@ -122,7 +124,10 @@ export function isOwnProtocol(protocol: string): boolean {
   )
 }
 
-/** A stream has no protocol until its two ends have agreed on one. */
+/**
+ * Whether the stream belongs to the embedding program. A stream has no protocol until its two ends
+ * have agreed on one.
+ */
 export function isProgramStream({ protocol }: { readonly protocol: string }): boolean {
   return protocol !== '' && !isOwnProtocol(protocol)
 }

@@ -113,6 +113,10 @@ export async function listenUdp(
   return listener
 }
 
+/**
+ * Listens on a wildcard address, with a further socket for each address of the machine (see the
+ * top).
+ */
 async function openAtEachAddress(
   local: UdpListener['local'],
   received: UdpReceiver,

@@ -6,7 +6,7 @@
 //               (introduction.ts)
 //   admits      the handshake admits or refuses the peer (handshakes.ts, peer-states.ts)
 //   enrol       the peer has shown that it is a node, so it now influences the cluster id
-//               (cluster-id.ts) and has a vote (exclusion.ts)
+//               (cluster-id.ts) and has a vote on the quorum (exclusion.ts)
 //
 // Invariants:
 //   1. Halley's streams are not read before their peer is admitted. If it is refused, they fail and
@@ -145,7 +145,8 @@ export class AccessControl {
     if (OPEN_PROTOCOLS.has(protocol)) return false
     if (HALLEY_PROTOCOLS.has(protocol)) return true
     const { secret } = this.#ownGreeting
-    // A peer that requires the secret takes only a little data before this node has proved it.
+    // An outbound stream waits whenever this node has a secret. The peer may require it, and then
+    // accepts only a little data until this node has proved that it knows the secret.
     return direction === 'outbound' ? secret !== undefined : secret === 'required'
   }
 
@@ -211,6 +212,9 @@ export class AccessControl {
     return introduced
   }
 
+  /**
+   * Records a peer's addresses, from which own-greeting.ts decides whether it exposes this node.
+   */
   #noteAddresses({ connection, listenAddrs }: IdentifyResult): void {
     if (!this.#ownGreeting.isExposed) this.#peers.of(connection).addresses = listenAddrs.map(String)
   }
@@ -287,8 +291,9 @@ export class AccessControl {
   }
 
   /**
-   * Why the peer cannot be a former home of any key, according to its last greeting (greeting.ts).
-   * Undefined if it may be one.
+   * What the peer's last greeting says about its data: `empty` if it has no objects, `late` if it
+   * has recently joined nodes that held copies (membership/src/overlay/standing.ts). Such a peer
+   * cannot be a former home of any key. Undefined for any other peer.
    */
   metAs(connection: Connection): 'empty' | 'late' | undefined {
     const { isEmpty, isLate } = this.#peers.of(connection).greeting ?? {}

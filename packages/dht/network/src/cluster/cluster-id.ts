@@ -5,8 +5,9 @@
 //      └── adopts a peer's id ─────────────────────────────────────────────────────────────────▲
 //
 // The maker is the node that generated the id. A founder is any node that was there at that time.
-// It may have founded the cluster only because it had lost its data folder. So a node of its former
-// cluster can reclaim it, and the founder then adopts the former id (greeting.ts).
+// A founder may really be a member of an older cluster that has lost its data folder. So a node
+// that used to meet its own cluster at the founder's address can "reclaim" the founder, which then
+// adopts the older cluster's id (greeting.ts).
 //
 // Invariants:
 //   1. Every change of the id is stored, and the handshakes are then repeated. So the nodes of a
@@ -37,8 +38,8 @@ const MAX_MET_AT = 16
 const EXPECT_ID_MS = 1_000
 const POLL_MS = 100
 /**
- * After this many join timeouts, a node generates an id whoever was to do so, because that node may
- * be gone.
+ * After this many join timeouts, a node generates an id even if another node was to do so, because
+ * that node may be gone.
  */
 const MAX_JOIN_TIMEOUTS = 6
 
@@ -46,8 +47,9 @@ export class ClusterId {
   readonly #parts: AccessParts
   #stored: StoredCluster
   /**
-   * These two are saved with `#stored`. They are held apart, because their changes outdate no
-   * handshake.
+   * See `metAt` and `isFounder` of `StoredCluster`. Both are saved with `#stored`. They are
+   * separate fields, because a change of them must not make a running handshake out of date
+   * (invariant 3).
    */
   #metAt: readonly string[]
   #isFounder: boolean
@@ -70,6 +72,7 @@ export class ClusterId {
     void options.firstWrite?.then(() => this.#declareData())
   }
 
+  /** The state in the diagram at the top of this file. */
   get state(): 'waiting' | 'alone' | 'shared' {
     if (this.#stored.id === undefined) return 'waiting'
     return this.#stored.isShared ? 'shared' : 'alone'

@@ -1,6 +1,6 @@
 // Sends and receives the messages of the cluster handshake (handshakes.ts): one JSON text per
 // frame. Every message goes through a parser. An invalid one aborts the stream as a protocol fault
-// (faults.ts).
+// (../faults.ts). In protocol names and error messages, the handshake is called a "meeting".
 import type { Stream } from '@libp2p/interface'
 import { messageOf } from '../errors.ts'
 import { violation } from '../faults.ts'

@@ -5,8 +5,8 @@
 //   joining ──► refused ──► joined        `joined` is final: once the node has met its cluster,
 //      └──────────────────────▲           a refusal is the other node's problem
 //
-// Invariants: only homes that are admitted and enrolled have a vote. `onExcluded` is called only
-// when the reason changes.
+// Invariants: only homes that are admitted and enrolled have a vote. access-control.ts explains
+// both steps. `onExcluded` is called only when the reason changes.
 import type { QuorumSettings, Vote } from '@halley/membership'
 import type { ClusterClash, NodeId } from '../port.ts'
 import { showQuorum } from './greeting.ts'
@@ -41,9 +41,9 @@ export class Exclusion {
   }
 
   /**
-   * A refusal counts as the verdict of this node's cluster only if it concerns a trusted peer that
-   * this node dialled. Dialling alone is not enough: an attacker can get itself dialled through the
-   * overlay.
+   * Records that a handshake has ended in a refusal. That excludes this node only if it has not
+   * joined yet, has dialled the peer, and trusts it (trusted-peers.ts). Having dialled is not
+   * enough, because an attacker can get itself dialled through the overlay.
    */
   noteRefusal(peer: PeerState, { reason }: ClusterClash): void {
     if (this.#standing.is === 'joined') return

@@ -19,7 +19,7 @@ import type { Mutable } from '@halley/basics'
 import type { QuorumSettings, RoleClaim } from '@halley/membership'
 
 /**
- * Stands for the id of a cluster whose data folders have none. Only a name tells such clusters
+ * The id of a cluster whose data folders have no stored id. Only a name tells two such clusters
  * apart.
  */
 export const NO_CLUSTER_ID = 'none'
@@ -137,8 +137,8 @@ export interface Greeting extends RoleClaim {
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
   /**
-   * For a node without a cluster id: the smallest peer id among the nodes that are waiting for one,
-   * as far as it knows.
+   * For a node without a cluster id: the node that is to generate one (`candidate` in
+   * cluster-id.ts). That is the smallest peer id among the waiting nodes that this node knows of.
    */
   readonly founder?: string
   /** For a node with a cluster id: the node that generated it, if known. */
@@ -180,8 +180,8 @@ export function isSameCluster(own: Greeting, other: Greeting): boolean {
 }
 
 /**
- * Whether the cluster has changed its id, and this node does not know it yet. If each has the
- * other's former id, the smaller id stays.
+ * Whether the cluster has changed its id, and this node does not know it yet. If each node's id is
+ * among the other's former ids, the smaller id wins.
  */
 export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
   const [ownId, otherId] = [own.id as string, other.id as string]
@@ -194,6 +194,10 @@ function shouldAdoptId(own: Greeting, other: Greeting): boolean {
   return isFreeFor(own, other) && (!isFreeFor(other, own) || other.id < own.id)
 }
 
+/**
+ * Whether the node would adopt the peer's id: it is free, or it is an empty founder that the peer
+ * reclaims.
+ */
 function isFreeFor(node: Greeting, peer: Greeting): boolean {
   return (
     node.isFree || (node.isReclaimable === true && node.isEmpty === true && peer.reclaims === true)

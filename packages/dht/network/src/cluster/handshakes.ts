@@ -13,8 +13,8 @@
 //   1. No greeting is sent before the peer's version is known. A node that is too old is refused
 //      without one, so it cannot take this node for a member.
 //   2. A peer's greeting is recorded only after the proofs that either side requires.
-//   3. Handshakes may overlap. One admits no node if this node's stored cluster has changed since
-//      it sent its greeting.
+//   3. Handshakes may overlap. A handshake admits no node if this node's stored cluster has changed
+//      since its own greeting was sent.
 import { setTimeout as pause } from 'node:timers/promises'
 import { isVisitorBy } from '@halley/membership'
 import type { Stream } from '@libp2p/interface'
@@ -86,7 +86,10 @@ export class Handshakes {
 
   // ── beginning a handshake ──
 
-  /** Sees to it that a new peer has had a handshake. Rejects if that is interrupted. */
+  /**
+   * Waits for the handshake with a new peer, and starts one if necessary. Rejects if that is
+   * interrupted.
+   */
   async complete(peer: PeerState): Promise<void> {
     const { connection } = peer
     // The dialler starts the handshake. If that handshake fails at this end only, this node starts
@@ -112,6 +115,10 @@ export class Handshakes {
     return this.#run({ peer, side: RESPONDER, stream, exchange })
   }
 
+  /**
+   * Starts another handshake with each chosen peer that has had one. A failure closes the
+   * connection.
+   */
   repeat(isChosen: (peer: PeerState) => boolean): void {
     for (const peer of this.#parts.peers.connected()) {
       if (!peer.hasHandshake || !isChosen(peer)) continue

@@ -6,8 +6,8 @@
 //   A ◄─────────────────────── introduction ──── B        the greetings follow on the same stream
 //
 // Identify is still used with a peer that lacks this protocol, and if the embedding program of
-// either node runs protocols or listens for `peer:identify`. It may need all that identify tells.
-// The handshake does not wait for that.
+// either node runs protocols or listens for `peer:identify`. Such a program may need everything
+// that identify reports. The handshake does not wait for identify.
 import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
@@ -32,6 +32,7 @@ const PROTOCOL_VERSION = 'ipfs/0.1.0'
 export interface Introduced {
   readonly stream: Stream
   readonly exchange: Exchange
+  /** What the peer has said about itself, in the form of identify's result. */
   readonly told: IdentifyResult
   /** Whether identify has to run as well. */
   readonly hasMore: boolean
@@ -48,10 +49,12 @@ export class Introductions {
    */
   readonly #awaited = new WeakMap<Connection, PromiseWithResolvers<Introduced | undefined>>()
   /**
-   * The connections on which an introduction has failed. A peer without the protocol may reset the
-   * stream before its refusal is read.
+   * The connections on which an introduction has failed. The next attempt there waits until the
+   * peer has accepted the protocol. A peer that lacks it may otherwise reset the stream before this
+   * node has read the refusal.
    */
   readonly #failed = new WeakSet<Connection>()
+  /** How many listeners for `peer:identify` are the node's own. Further ones are the program's. */
   #ownListeners = 0
 
   constructor(host: Host, agent: string, timeoutMs: number) {
@@ -61,7 +64,8 @@ export class Introductions {
     host.addEventListener('start', () => {
       this.#ownListeners = host.listenerCount('peer:identify')
     })
-    // A dialler that has the protocol opens it first.
+    // A dialler that has the protocol opens it before any other. So any other first stream shows
+    // that no introduction is coming.
     host.use((stream, connection, next) => {
       if (!connection.streams.some(({ protocol }) => protocol === INTRODUCTION_PROTOCOL))
         this.#awaited.get(connection)?.resolve(undefined)

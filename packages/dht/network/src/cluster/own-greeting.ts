@@ -68,8 +68,8 @@ export class OwnGreeting {
   }
 
   /**
-   * An exposed peer exposes this node, which tells its other peers. So does a peer with a public
-   * address.
+   * Marks this node as exposed if the peer is exposed, or has an address that other machines can
+   * use. This node then repeats its handshakes, to tell its other peers.
    */
   noteExposure(peer: PeerState, other: Greeting): void {
     const { exposure, placement } = this.#parts.options

@@ -1,4 +1,5 @@
-// What access-control.ts gives to all of its parts. Each part extends this by what it alone needs.
+// The settings and shared state that access-control.ts passes to the other classes of this folder
+// (its "parts"). A part that needs more extends `AccessParts`.
 import type { OwnRole, QuorumVote } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
 import type { NetworkTuning } from '../options.ts'

@@ -24,8 +24,8 @@ export class PeerState {
   /** Resolves when there is a verdict, or the connection is closed. */
   readonly decided = Promise.withResolvers<void>()
   /**
-   * Resolves to whether the peer speaks the node protocol, once identify has completed. False if
-   * the connection is closed first.
+   * Resolves to whether the peer speaks the node protocol, once it has introduced itself or
+   * identify has completed. False if the connection is closed first.
    */
   readonly speaksHalley = Promise.withResolvers<boolean>()
   verdict: Verdict = 'pending'

@@ -1,6 +1,6 @@
-// Answers the lookups that arrive as datagrams. It keeps nothing about an asker, and is silent
-// towards whatever it does not accept: an honest asker then dials. The cheap checks come first, so
-// that a flood takes a bounded share of the CPU.
+// Answers the lookups that arrive as datagrams. It keeps no session for an asker. A packet that it
+// does not accept gets no reply, and an honest asker then dials instead. The cheap checks come
+// first, so that a flood takes a bounded share of the CPU.
 import type { KeyObject } from 'node:crypto'
 import { LruMap, type Millis, TokenBucket } from '@halley/basics'
 import { sourceOf } from '../shares.ts'
@@ -16,18 +16,22 @@ import {
 } from './packets.ts'
 
 /**
- * The key exchanges that all askers may cause, and those of one address. With its answer, one takes
- * less than a millisecond.
+ * Rate limits on key exchanges: for all askers together, and for each source address. A key
+ * exchange with its answer takes less than a millisecond.
  */
 export const RATES = {
   all: { size: 250, gain: 250, everyMs: 1_000 },
   source: { size: 100, gain: 50, everyMs: 1_000 }
 }
+/** How many source addresses have a rate limit of their own at a time. */
 const SOURCES = 1_024
-/** So many questions are remembered, and not answered again. */
+/** This many answered questions are remembered, so that a replayed one is not answered again. */
 const REMEMBERED = 8_192
 
-/** What the nodes of a cluster have in common. A node asks with the first key, and accepts all. */
+/**
+ * What the nodes of a cluster have in common. `psks` are the pre-shared keys (noise.ts). A node
+ * asks with the first one, and accepts questions with any of them.
+ */
 export interface ClusterTerms extends Pick<Terms, 'prologue'> {
   readonly psks: readonly Uint8Array[]
 }

@@ -1,8 +1,12 @@
-// Asks one node by datagram, and repeats what seems lost.
+// Sends a lookup's question to one node by UDP, and repeats it if no answer comes. The answer is a
+// "report", which may take several packets, called pieces (packets.ts). datagrams.ts also uses this
+// to test whether a node answers at all.
 //
-// Each exchange has a socket of its own. So the system drops packets from other addresses, and
-// reports at once a closed port or a missing route. And a question opens no way through this node's
-// firewall to its own port, which would make that seem open to the asked node alone.
+// Each exchange has a socket of its own, for two reasons:
+//   - The system drops packets from other addresses, and reports a closed port or a missing route
+//     at once.
+//   - A question from the node's listening port would open the firewall for the asked node. The
+//     port would then seem open to that node, although it is closed to all others.
 import { createSocket } from 'node:dgram'
 import { channel } from 'node:diagnostics_channel'
 import { isIPv6 } from 'node:net'
@@ -24,15 +28,15 @@ import {
  */
 const TRIES = 3
 /**
- * The pause between two tries is twice the usual round trip, within these bounds. Nobody waits for
- * a test.
+ * The pause between two tries is twice the usual round trip, within these bounds. A test pauses
+ * longer, because no request waits for it.
  */
 const PAUSE_MS = { least: 75, most: 300, test: 1_500 }
 /** The weight of a new round trip in the usual one, as in TCP. */
 const GAIN = 1 / 8
 /**
- * After so many overdue answers in a row, UDP does not seem to pass. Each answer is then overdue at
- * once, until one arrives.
+ * After this many overdue answers in a row, UDP is probably blocked. Each answer is then reported
+ * as overdue at once, until one arrives. A new node begins in that state.
  */
 const MISSES = 4
 
@@ -44,9 +48,13 @@ export interface Exchange {
   readonly self?: string
   readonly to: Endpoint
   readonly terms: Terms
-  /** Absent: the exchange only tests whether the node answers. */
+  /**
+   * The position whose nearest nodes are wanted. If absent, the exchange only tests whether the
+   * node answers.
+   */
   readonly position?: Uint8Array
   readonly signal: AbortSignal
+  /** Called when the caller should try a connection too. The answer may still arrive. */
   readonly onOverdue?: () => void
 }
 
@@ -54,8 +62,9 @@ export class Asker {
   #roundTripMs: number | undefined
   #misses = MISSES
   /**
-   * The number of pieces of the last report. As many are asked for at once, because the nodes of a
-   * network have similar addresses. One odd node adds only one.
+   * How many pieces an exchange asks for at once. This follows the size of the last report, because
+   * the nodes of a network have similar addresses, and so similar reports. It grows by at most one
+   * at a time, so that a single unusual node has little effect.
    */
   #pieces = 1
 
@@ -75,6 +84,7 @@ export class Asker {
     const fail = (): void => resolve(undefined)
     const socket = createSocket(isIPv6(to.host) ? 'udp6' : 'udp4').on('error', fail)
     if (SOCKETS.hasSubscribers) SOCKETS.publish({ socket, self, port: to.port })
+    /** The questions that were sent and not answered yet. */
     const open = new Set<{
       piece: number
       sentAt: number
@@ -84,8 +94,8 @@ export class Asker {
     let pieces = position === undefined ? 1 : this.#pieces
     let timer: NodeJS.Timeout | undefined
     /**
-     * How many more packets are read. Each costs key exchanges, so a question pays only for its
-     * answer and one duplicate.
+     * How many more packets are read. Reading one costs key exchanges, so each question allows only
+     * two: its answer and one duplicate.
      */
     let credit = 0
     const missing = (): number[] => [...Array(pieces).keys()].filter((piece) => !answers[piece])
@@ -119,6 +129,7 @@ export class Asker {
         if (answer === undefined) continue
         open.delete(question)
         this.#heard(steadyMs() - question.sentAt)
+        // The first answer tells how many pieces the report has. The others are requested now.
         if (answers.length === 0) {
           const asked = pieces
           pieces = piecesOf(answer)

@@ -1,13 +1,14 @@
-// Lookups by UDP, which cost a small part of a connection. This file knows who can be asked in that
-// way, and connects the asker and the answerer with the rest of the node.
+// Kademlia lookups by UDP, which cost far less than a connection. This file tracks which nodes can
+// be asked in that way. It connects asker.ts and answerer.ts with the rest of the node.
 //
-//   1. A node answers at the UDP ports that have the numbers of its TCP ports (ports.ts). In a
-//      small network, those on loopback are neither opened nor tested.
-//   2. It names a home to others with a /udp address only if that has passed a test, so nobody
-//      waits for a closed port. The node that accepts a connection always tests. The one that dials
-//      takes another's word, until a question goes unanswered.
+//   1. A node answers at the UDP ports that have the same numbers as its TCP ports (ports.ts). In a
+//      small network, ports on loopback are neither opened nor tested.
+//   2. A node passes on the /udp address of a home only after a test question to it was answered,
+//      so that no lookup waits for a closed port. The node that accepts a connection always tests
+//      its peer. The node that dials trusts the /udp address that a third node has named, until a
+//      question there goes unanswered.
 //   3. A home that answers a lookup enters the roster like a peer whose idle connection was closed.
-//      The first message to it dials.
+//      The first message to it opens a connection.
 import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
 import { LruMap, memoize } from '@halley/basics'
@@ -37,6 +38,7 @@ import { decodeAnswers, prologueOf, type Report, unlessThrown } from './packets.
 
 /** How long a test waits. */
 const TEST_MS = 5_000
+/** The size of `#unanswered`. */
 const UNANSWERED = 256
 /**
  * At this interval one of the peers that have failed their test is tested again, because its port
@@ -49,12 +51,12 @@ const RETEST_MS = 30_000
  */
 const FIRST_RETEST_MS = 500
 /**
- * This node's port seems closed if so many peers have connected since the last question, and that
- * is so long ago.
+ * This node's UDP port seems closed if no question has arrived for `ms`, although `peers` homes
+ * have connected in that time, and should have tested it.
  */
 const CLOSED_AFTER = { peers: 16, ms: 600_000 }
 /**
- * This node's addresses are cached for so long. libp2p parses them, and may list the machine's
+ * This node's addresses are cached for this long. libp2p parses them, and may list the machine's
  * interfaces, each time that it is asked.
  */
 const OWN_ADDRESSES_MS = 5_000
@@ -65,16 +67,16 @@ const datagramKeys = new WeakMap<Uint8Array, Uint8Array>()
 const TCP = /^\/(ip|dns)[46]?\/([^/]+)\/tcp\/(\d+)(?:\/p2p\/\w+)?$/
 
 /**
- * A liar could otherwise aim a question at all machines of the asker's network. The system itself
- * refuses broadcasts.
+ * Multicast addresses are never asked. A liar could otherwise aim a question at all machines of the
+ * asker's network. The system itself refuses broadcasts.
  */
 const MULTICAST = new BlockList()
 MULTICAST.addSubnet('224.0.0.0', 4, 'ipv4')
 MULTICAST.addSubnet('ff00::', 8, 'ipv6')
 
 /**
- * Converting a key takes as long as a key exchange, and lookups ask the same nodes again and again.
- * Undefined for a node without an Ed25519 key.
+ * A node's public key for Noise, cached. Converting a key takes as long as a key exchange, and
+ * lookups ask the same nodes again and again. Undefined for a node without an Ed25519 key.
  */
 const staticKeyOfNode = memoize(1_024, (id: NodeId) => {
   const peer = parsedPeerId(id)
@@ -97,7 +99,7 @@ export interface DatagramsInit {
   readonly table: RoutingTable
   readonly named: NamedNodes
   readonly presence: Presence
-  /** The most homes of a small network. */
+  /** A network with at most this many homes is small (rule 1). */
   readonly smallNetwork: number
   /** The network is small no longer. Called once. */
   readonly onGrown: () => void
@@ -131,8 +133,8 @@ export class Datagrams {
   }
 
   /**
-   * The port that this node's operator should open. In a small network all nodes are connected
-   * anyway.
+   * The UDP port that seems closed (CLOSED_AFTER), and that the operator should open. Undefined if
+   * there is none, and in a small network, where all nodes are connected anyway.
    */
   get closedPort(): number | undefined {
     const { roster, host } = this.#init
@@ -236,11 +238,18 @@ export class Datagrams {
     for (const connection of this.#unconfirmed()) void this.#test(connection)
   }
 
-  /** Whether the port may belong to the peer's program. */
+  /**
+   * Whether the address must not be tested: in a small network, a UDP port on loopback is left to
+   * the program that embeds the peer (rule 1).
+   */
   #spares(address: string): boolean {
     return this.#isSmall && isLoopbackIp(ipOf(address))
   }
 
+  /**
+   * Tests whether the peer answers datagrams (rule 2), and records the result.
+   * @param pauseMs the pause before a failed test on loopback is repeated
+   */
   async #test(connection: Connection, pauseMs = FIRST_RETEST_MS): Promise<void> {
     const [id, address] = [connection.remotePeer.toString(), this.#testedAt.get(connection)]
     if (
@@ -282,7 +291,7 @@ export class Datagrams {
     const { table, asHome } = this.#init
     const home = asHome()
     if (home === undefined) return undefined
-    // The asker is anonymous, and may be one of them.
+    // One more node than k is named, because the asker is anonymous and may be among them.
     const peers = table.nearest(position, BUCKET_SIZE + 1).map((id) => table.encoded(id)!)
     return {
       ...home,
@@ -308,8 +317,8 @@ export function isPlainTcp(address: string): boolean {
 }
 
 /**
- * Where a node with these addresses may take datagrams. If it needs a relay, then only at the
- * public ones, which it has proved.
+ * Where a node with these addresses may take datagrams. If it has relay addresses, only its public
+ * addresses count. It advertises those only after a peer has dialled them.
  */
 function listenersIn(addresses: readonly string[]): (Endpoint & { readonly isName: boolean })[] {
   const open = addresses.some(isRelayed) ? addresses.filter(isPublic) : addresses

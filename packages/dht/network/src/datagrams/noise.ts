@@ -7,7 +7,8 @@
 //     ◄───── e, ee ──       only that node can have written the answer
 //
 // The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519,
-// so a peer id is all that an asker needs.
+// so a peer id is all that an asker needs. Short names such as `ck`, `h` and `e` are those of
+// Noise's specification.
 import {
   createHmac,
   createPrivateKey,
@@ -53,6 +54,7 @@ export function staticSecretOf(privateKey: Uint8Array): KeyObject {
 }
 
 /**
+ * Encrypts a question. Returns its `message`, and the function that decrypts its answer.
  * `readAnswer` throws for anything but the answer, and may then be called again.
  * @throws Error if the static key is invalid
  */
@@ -61,7 +63,10 @@ export function writeQuestion(terms: Terms, payload: Uint8Array) {
   return { message, readAnswer: (answer: Uint8Array) => read(state, ephemeral, answer).payload }
 }
 
-/** @throws Error if the question was changed, or written on other terms */
+/**
+ * Decrypts a question. Returns its `payload`, and the function that encrypts the answer.
+ * @throws Error if the question was changed, or written with other `Terms`
+ */
 export function readQuestion(terms: Terms, staticSecret: KeyObject, question: Uint8Array) {
   const { payload, state, remoteKey } = read(begin(terms), staticSecret, question)
   return { payload, writeAnswer: (answer: Uint8Array) => write(state, remoteKey, answer).message }
@@ -73,7 +78,10 @@ interface State {
   readonly h: Uint8Array
 }
 
-/** The token `psk` comes first, so its result is the same in all handshakes. */
+/**
+ * Cache of the step `psk`, by key. It is the first step, so its result is the same in all
+ * handshakes.
+ */
 const mixedKeys = new WeakMap<Uint8Array, ReturnType<typeof channelCrypto.getHKDF>>()
 
 function begin({ prologue, psk, staticKey }: Terms): State {
@@ -106,8 +114,8 @@ function mixKeys(before: State, ephemeralKey: Uint8Array, shared: Uint8Array) {
 }
 
 /**
- * Noise's HKDF as far as its first output, the next chaining key. `getHKDF` derives all three, of
- * which a message uses half.
+ * Noise's HKDF as far as its first output, the next chaining key. `getHKDF` would derive three
+ * outputs in each call, and a message needs only half of them.
  */
 function chain(ck: Uint8Array, material: Uint8Array) {
   const secret = hmac(ck, material)

@@ -5,9 +5,9 @@
 //     report     deflated: state (1) · agent · the node's own addresses · the nearest nodes, as in
 //                kad-messages.ts
 //
-// Both have PACKET_BYTES, so a forged source address gets no more than was sent, and sizes tell an
-// eavesdropper nothing. A report usually is one piece. Each further piece takes a question of its
-// own. A node that is no home answers with no pieces.
+// Questions and answers are padded to PACKET_BYTES. So a forged source address cannot amplify an
+// attack, and sizes tell an eavesdropper nothing. A report usually is one piece. Each further piece
+// takes a question of its own. A node that is no home answers with no pieces.
 import { createHmac } from 'node:crypto'
 import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib'
 import type { KnownPeer } from '@halley/membership'
@@ -15,7 +15,7 @@ import { Reader, Writer } from '@halley/model'
 import { PEER_ADDRESSES } from '../addresses.ts'
 import { KEY_BYTES, NOISE_BYTES, type Terms } from './noise.ts'
 
-/** This passes every route of IPv6 unfragmented, as in QUIC. */
+/** A packet of this size passes every IPv6 route unfragmented, as in QUIC. */
 export const PACKET_BYTES = 1_200
 /** A longer report is fetched on a stream. */
 export const MAX_PIECES = 6
@@ -28,6 +28,7 @@ const PIECE_AT = 5
 const PIECE_BYTES = PACKET_BYTES - NOISE_BYTES - PIECE_AT
 const REPORT_BYTES = 32 * 1024
 const AGENT_BYTES = 128
+/** The values of `Report.metAs`. The report's byte `state` is an index into this list. */
 const STATES = [undefined, 'empty', 'late'] as const
 /**
  * zlib's defaults would take 256 KB for each call. A higher level gains nothing, because a report
@@ -54,8 +55,9 @@ export function prologueOf(id = '', name = ''): Buffer {
 }
 
 /**
- * The check lets a node drop stray packets without a key exchange, like WireGuard's `mac1`. It does
- * not depend on the secret, because an eavesdropper could then test guesses.
+ * A question's header: the version and the check. The check lets a node drop stray packets without
+ * a key exchange, like WireGuard's `mac1`. It does not depend on the secret, because an
+ * eavesdropper could then test guesses.
  */
 function headerOf({ prologue, staticKey }: Omit<Terms, 'psk'>, message: Uint8Array): Buffer {
   const check = createHmac('sha256', staticKey).update(prologue).update(message).digest()
@@ -132,8 +134,8 @@ export function decodeAnswers(answers: readonly Uint8Array[]): Report | undefine
 }
 
 /**
- * Peers choose the keys and the bytes, so an error of the cryptography or of a parser counts as no
- * answer.
+ * The result of `attempt`, or undefined if it throws. Peers choose the keys and the bytes, so an
+ * error of the cryptography or of a parser counts as no answer.
  */
 export function unlessThrown<T>(attempt: () => T): T | undefined {
   try {

@@ -1,8 +1,9 @@
-// The UDP ports of a node, which have the numbers of its TCP ports. The node can do without them,
-// so a port that another program has is reported, and tried again.
+// Opens the UDP ports of a node, which have the same numbers as its TCP ports. The node also works
+// without them. So if another program has taken a port, that is only reported, and the port is
+// tried again later.
 //
-// A port on loopback stays with the embedding program until the network is too large to connect
-// everybody, because nothing needs it sooner.
+// Ports on loopback are opened only once the network is too large for all nodes to be connected
+// (`openLoopback`). Nothing needs them sooner, and the embedding program may want them for itself.
 
 import { messageOf } from '../errors.ts'
 import type { Endpoint } from '../reach/messages.ts'
@@ -10,8 +11,8 @@ import { isLoopbackIp } from '../reach/own-networks.ts'
 import { listenUdp, type UdpListener, type UdpReceiver } from '../udp.ts'
 
 /**
- * This is long enough for a program that reserves a port while the node starts, and then opens it
- * again.
+ * The pause before a taken port is tried again. A program may reserve a port while the node starts,
+ * release it, and then open it again. This is long enough not to get in between.
  */
 const RETRY_MS = 15_000
 
@@ -26,7 +27,7 @@ export interface PortsParent {
 export class UdpPorts {
   readonly #parent: PortsParent
   readonly #listeners: UdpListener[] = []
-  /** The ports on loopback. Undefined once they are needed. */
+  /** The ports on loopback that wait for `openLoopback`. Undefined after that call. */
   #deferred: Endpoint[] | undefined = []
   /** The ports that could not be opened, each with the timer of its next try. */
   readonly #taken = new Map<Endpoint, NodeJS.Timeout>()

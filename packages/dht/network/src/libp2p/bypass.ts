@@ -5,9 +5,9 @@
 //   link ──► yamux's stream ──► yamux ──► encrypted stream ──► transport
 //     └───────────── bypass ───────────────────┘
 //
-// A side message (encrypter.ts) has the number of a yamux stream in four bytes, and then bytes of
-// that stream. The stream itself still opens, ends and fails as usual. Three rules keep what it
-// promises:
+// Such a write travels in a "side message", which encrypter.ts sends beside yamux's data. It has
+// the number of a yamux stream in four bytes, and then bytes of that stream. The stream itself
+// still opens, ends and fails as usual. Three rules preserve the stream's guarantees:
 //
 //   1. Invitation. A writer uses the bypass only when the stream's reader has invited it, with a
 //      side message that has no bytes. A reader invites only a peer that knows side messages, and
@@ -29,7 +29,10 @@ export interface SideChannel {
 
 const NUMBER_BYTES = 4
 
-/** Larger writes gain little, and count against the stream's window. */
+/**
+ * The largest write that may take the bypass. Larger ones would gain little, and have to count
+ * against the stream's flow-control window.
+ */
 export const BYPASS_BYTES = 16 * 1024
 
 /**
@@ -110,7 +113,10 @@ export class Bypass {
     this.#onBytes = onBytes
   }
 
-  /** The reader has taken a chunk. Until it has invited the peer, these come from the stream. */
+  /**
+   * Counts a chunk that the reader has read, and invites the peer after READS_BEFORE_INVITATION of
+   * them (rule 1).
+   */
   countRead(): void {
     const { isAllowed, channel } = this.#connection
     this.#reads++

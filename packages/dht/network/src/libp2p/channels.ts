@@ -1,6 +1,8 @@
-// The streams of swarms (`topics.join`), behind an interface that the test network also implements.
-// To the rest of this package they are streams of the embedding program: they outlast a silence,
-// need the cluster's secret, and are delivered at a stop.
+// Channels: the byte streams between the peers of a swarm (`topics.join`, packages/node/topics).
+// This file has their interface, which the test network also implements, and its implementation on
+// libp2p. To the rest of this package they are streams of the embedding program: they survive a
+// silent connection (stalls.ts), need the cluster's secret, and their last bytes are delivered when
+// the node stops (closing.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -47,13 +49,14 @@ export interface Channels {
   hasDirect(peer: string): boolean
 }
 
-/** A pair of peers needs one stream for each socket. */
+/** The most channels on one connection. Each socket of a swarm is one channel. */
 export const STREAMS = 1_024
 /** How long a connection stays after its last channel, in case another follows. */
 const LINGER_MS = 5_000
 /**
- * A peer that crashes sends no reset on a punched connection. The node's own heartbeats would take
- * half a minute to notice.
+ * A connection with channels is pinged every PING_MS, and counts as silent after SILENT_MS. A peer
+ * that crashes sends no reset on a hole-punched connection, and the node's own heartbeats would
+ * take half a minute to notice.
  */
 const PING_MS = 5_000
 const SILENT_MS = 10_000
@@ -72,8 +75,9 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
     dialled.set(`${peer}`, setTimeout(() => void closeIfUnused(peer, isRepeat), LINGER_MS).unref())
   }
 
-  // Nothing else closes the connections between visiting nodes, so each peer that was ever tried
-  // would keep one, and a place at a relay.
+  // Closes the connections to a peer that was dialled only for a channel, unless they are in use.
+  // Nothing else closes connections between visiting nodes. So each peer that was ever tried would
+  // keep a connection, and a slot at a relay.
   async function closeIfUnused(peer: PeerId, isRepeat: boolean): Promise<void> {
     const isTagged = ((await storedPeer(host.peerStore, peer))?.tags.size ?? 0) > 0
     const connections = host.getConnections(peer)
@@ -81,8 +85,8 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
     dialled.delete(`${peer}`)
     if (isTagged || isHome(`${peer}`) || connections.length === 0) return
     for (const one of connections) one.close().catch((error: Error) => hangUp(one, error.message))
-    // A hole punch or a ping that is in flight may open another connection. A peer that comes back
-    // again needs this node.
+    // The check is repeated once, because a hole punch or a ping in flight may open another
+    // connection. A peer that connects again after that needs this node, and stays connected.
     if (!isRepeat) closeLater(peer, true)
   }
 
@@ -152,6 +156,7 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
   }
 }
 
+/** Wraps a stream as a `Channel`. reach/direct.ts uses this too. */
 export function channelOf(
   stream: Stream,
   route: Pick<Channel, 'peer' | 'isDirect' | 'isSilent'>

@@ -1,5 +1,13 @@
-// Closes the connections of a node that stops. It first delivers what the program has written. Then
-// the relayed connections end, because their last frames travel on the others.
+// Closes the connections of a node that stops, in this order:
+//
+//   1. Delivery: the node waits until its peers have read what the embedding program has written to
+//      its streams.
+//   2. The relayed connections are closed. Their last frames travel on the connections to the
+//      relays.
+//   3. All other connections are closed.
+//
+// A "gap" is a temporary loss of the route to a peer, after which the connection may continue
+// (stalls.ts).
 import { once } from 'node:events'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
@@ -17,8 +25,8 @@ const CLOSE_MS = 300
 const CHECK_MS = 1_000
 /**
  * How long a delivery waits for a peer that reads nothing, or is silent. That is short, because a
- * user or a supervisor waits for the stop. Only for a stream that is owed (unconfirmed.ts) does it
- * wait out a gap.
+ * user or a supervisor waits for the stop. If the program relies on the delivery (`owesDelivery` in
+ * unconfirmed.ts), a silent peer gets STALL_MS instead, which outlasts a gap.
  */
 const PATIENCE_MS = 3_000
 /**
@@ -26,7 +34,10 @@ const PATIENCE_MS = 3_000
  * That is 15 MB at 1 Mbit/s.
  */
 const DELIVERY_MS = 120_000
-/** What a machine keeps for a paused process, and what Node reads from a socket at once. */
+/**
+ * The bytes that a peer's kernel buffers for it while it is paused, and that Node then reads from
+ * the socket at once.
+ */
 const ONE_READ_BYTES = 64 * 1024
 
 /** Tells a paused peer from a gap (peers/pauses.ts). */
@@ -38,8 +49,9 @@ export async function closeInOrder(
   host: Pick<Libp2p, 'getConnections'>,
   pauses: PauseChecks
 ): Promise<void> {
-  // A stalled connection has used up the usual patience. A delivery fails if the peer is gone,
-  // whose streams then end with an error.
+  // A stalled connection has been silent for some seconds already, so it is awaited only if the
+  // program relies on the delivery. A delivery fails if the peer is gone. Its streams then end with
+  // an error.
   await Promise.allSettled(
     host
       .getConnections()
@@ -57,12 +69,14 @@ function isUsedByProgram(connection: Connection): boolean {
   return connection.streams.some(isProgramStream) || hasUnconfirmedWrites(connection)
 }
 
+/** Runs `deliver`, for at most DELIVERY_MS, and only for as long as waiting is of any use. */
 async function deliverInTime(connection: Connection, pauses: PauseChecks): Promise<void> {
   const late = setTimeout(
     () => hangUp(connection, 'the node stops before all bytes are read'),
     DELIVERY_MS
   )
-  // On a slow line, a ping waits behind a download, or behind the rest of a stream that was cut
+  // The wait also ends as soon as no write is unconfirmed, even if a ping is still in flight. On a
+  // slow line, that ping may wait behind a download, or behind the rest of a stream that was cut
   // off.
   const needless = Promise.withResolvers<void>()
   const checks = setInterval(
@@ -80,9 +94,9 @@ async function deliverInTime(connection: Connection, pauses: PauseChecks): Promi
 }
 
 /**
- * Whether a paused peer gets the last bytes from its machine, after this node has gone. It must
- * read them all before it writes to the closed socket. So they have to be few, and no stream may be
- * open on which it could report its progress.
+ * Whether this node need not wait for a paused peer, because the peer's kernel holds the last bytes
+ * for it. When the peer resumes, it must read them all before it writes to the closed socket. So
+ * the bytes have to be few, and no stream may be open on which the peer could report its progress.
  */
 function mayLeaveToMachine(connection: Connection): boolean {
   const isDone = (stream: Stream): boolean =>
@@ -117,8 +131,9 @@ async function deliver(connection: Connection): Promise<void> {
 }
 
 /**
- * A writer that is not done fills its stream again within a round trip. Its reader must not take
- * that stream for complete.
+ * Ends with an error the streams to which the program is still writing, so that their readers do
+ * not take them for complete. Such a stream is recognised by being written to again within a round
+ * trip.
  */
 async function cutOffWriters(
   streams: readonly Stream[],
@@ -151,7 +166,8 @@ async function untilSent(stream: Stream, roundTrip: () => Promise<void>): Promis
       Promise.race([ended, once(signal, 'abort').then(() => false)])
     )
     if (hasEnded) return
-    // The peer is only blamed once all that is on the line has reached it.
+    // The stream counts as stuck only after a round trip, when all bytes in transit have reached
+    // the peer.
     await roundTrip()
     stuckMs = stream.writeBufferLength < before ? 0 : stuckMs + CHECK_MS
   }

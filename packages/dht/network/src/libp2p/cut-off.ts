@@ -2,16 +2,18 @@
 // yamux ends its streams as if the peer had closed them. A reader would then take a part of a file
 // for all of it.
 //
-// A reset is used, and not an abort, because it leaves the reader the bytes that have arrived.
+// A reset is used, and not an abort, because the reader then still gets the bytes that have
+// arrived. A "goodbye" is yamux's frame Go Away, with which one end announces that it closes the
+// connection.
 import type { Stream, StreamMuxer } from '@libp2p/interface'
 import { type AbstractStream, AbstractStreamMuxer } from '@libp2p/utils'
 import { isOwnProtocol } from '../protocol.ts'
 
 /**
- * To be called when the transport has ended, before yamux hears of it. A stream is cut off if it
- * has unsent bytes, or if the peer has not closed it. A reader gets no error if this node has
- * closed the connection itself, as in a stop: it has cancelled its reads, and cannot tell a file
- * from a feed that never ends.
+ * Resets the streams that were cut off. To be called when the transport has ended, before yamux
+ * hears of it. A stream is cut off if it has unsent bytes, or if the peer has not closed it. A
+ * reader gets no error if this node has closed the connection itself, as in a stop. The node has
+ * then cancelled the reads, and cannot tell an incomplete file from a feed that never ends.
  */
 export function resetCutOff({ streams, status }: StreamMuxer): void {
   const isUnexpected = status === 'open'
@@ -36,8 +38,8 @@ export function resetUnsentAtPeersGoodbye(muxer: StreamMuxer): void {
 }
 
 /**
- * To be called before this node says goodbye. Yamux does not wait for a stream that was closing
- * already, so the peer would miss its last bytes.
+ * Resets the streams that have unsent bytes. To be called before this node says goodbye. Yamux does
+ * not wait for a stream that was closing already, so the peer would miss its last bytes.
  */
 export function resetUnsent(streams: readonly Stream[]): void {
   for (const stream of resettable(streams)) {
@@ -54,8 +56,8 @@ export function cutOff(stream: Stream): void {
 }
 
 /**
- * To be called before a connection is aborted. A `close()` that waits for room would otherwise
- * never settle.
+ * Resets the streams that are closing. To be called before a connection is aborted. A `close()`
+ * that waits for room would otherwise never settle.
  */
 export function resetClosing(streams: readonly Stream[]): void {
   for (const stream of resettable(streams))

@@ -20,9 +20,10 @@ import { afterAdaptiveTimeout } from './timeouts.ts'
 import { notePing } from './unconfirmed.ts'
 
 /**
- * A node with more connections than this pings one only when it has been silent for so many
- * intervals, or when its round trip has to be measured again. The end that has pinged last waits
- * longer, so the two take turns.
+ * Up to this many connections, each is pinged every `heartbeatMs`. A node with more is "crowded".
+ * It pings a connection only after SILENT_FOR heartbeat intervals of silence, or after
+ * MEASURED_EVERY intervals to measure the round trip again. The end that has pinged last waits
+ * longer, so the two ends take turns.
  */
 const FEW_CONNECTIONS = 20
 const SILENT_FOR = { usually: 1.8, afterOwnPing: 2, jitter: 0.15 }
@@ -82,8 +83,8 @@ export async function checkAlive(
   timeoutMs: number,
   { timer = PLAIN_TIMER, onBytes, onDead, isFinal = false }: CheckOptions = {}
 ): Promise<boolean> {
-  // The ping of a stalled connection has to stay pending, because yamux takes the answer to an
-  // abandoned one for a fault.
+  // The ping of a stalled connection has to stay pending, because yamux treats the answer to an
+  // abandoned ping as a protocol error. So `giveUp` is put off until the connection closes.
   const stalling: SilenceTimer = (_, ms, giveUp) =>
     timer(connection, ms, () =>
       stall(connection) ? connection.addEventListener('close', giveUp) : giveUp()
@@ -113,8 +114,9 @@ export function stall(connection: Connection): boolean {
 }
 
 /**
- * Rejects if the connection is silent for `timeoutMs` before the answer comes. On a slow route the
- * answer may wait much longer than that, behind the data of streams.
+ * Sends a ping, and resolves when it is answered. Rejects if the connection is silent for
+ * `timeoutMs` before that. On a slow route the answer may wait much longer than that, behind the
+ * data of streams.
  * @param onBytes called when anything arrives meanwhile
  */
 export async function ping(
@@ -168,8 +170,8 @@ export function onBytesOf(
 }
 
 /**
- * A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of
- * a stream takes a round trip, too.
+ * Replaces a ping on a transport such as QUIC, whose own multiplexer has no pings. It opens a
+ * stream, because agreeing on the stream's protocol takes a round trip too.
  */
 async function openStream(connection: Connection, signal: AbortSignal): Promise<void> {
   try {
@@ -179,13 +181,17 @@ async function openStream(connection: Connection, signal: AbortSignal): Promise<
     })
     await stream.close({ signal })
   } catch (error) {
-    // libp2p counts the streams of a protocol only after the peer has answered.
+    // Both errors prove that the peer has answered: libp2p checks the limit on streams only after
+    // that.
     const isOneTooMany = (error as Error).name === 'TooManyOutboundProtocolStreamsError'
     if (!isOneTooMany && !isUnsupportedProtocol(error)) throw error
   }
 }
 
-/** Resolves when the connection is found dead, and rejects when `signal` aborts. */
+/**
+ * Sends the heartbeats of one connection. Resolves when the connection is found dead, and rejects
+ * when `signal` aborts.
+ */
 async function beat(
   connection: Connection,
   { heartbeatMs, dialTimeoutMs }: NetworkTuning,

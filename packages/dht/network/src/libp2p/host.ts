@@ -102,8 +102,8 @@ const PUSH_MS = 50
  */
 const OTHER_STREAMS = 2 * KAD_STREAMS
 /**
- * libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses
- * that a hostile peer has named.
+ * The limit on concurrent dials. libp2p's default is 100. The redialer alone may have 256 that
+ * hang, at addresses that a hostile peer has named.
  */
 const PARALLEL_DIALS = 512
 /** How much a peer may send on a stream of pings while it does not read the echoes. */
@@ -114,8 +114,8 @@ const UNREAD_PING_BYTES = 2 ** 18
 const MIN_STREAMS = 1_024 + OTHER_STREAMS
 
 /**
- * libp2p's own logger creates six functions for each stream, even if the variable DEBUG lets it
- * print nothing.
+ * A logger that does nothing. libp2p's own logger creates six functions for each stream, even if
+ * the variable DEBUG lets it print nothing.
  */
 const SILENT: Logger = Object.assign(() => {}, {
   error() {},
@@ -136,9 +136,17 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 }
 
 /**
+ * An address's place in the order of dials:
+ *
+ *   0  public IPv6
+ *   1  at an IPv4 relay
+ *   2  public IPv4
+ *   3  at an IPv6 relay
+ *   4  private, which may not answer
+ *
  * A node has relays only in an IP version in which it is unreachable. So a public address comes
- * before the relays of the other version. One of IPv4 comes after those of its own, because it may
- * be behind a firewall. Private addresses may not answer, and come last.
+ * before the relays of the other version. A public IPv4 address comes after the IPv4 relays,
+ * because it may be behind a firewall.
  */
 function rankOf(address: Multiaddr): number {
   const isIPv6 = familyOf(address) === 'IPv6'
@@ -285,9 +293,9 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
 
 /**
  * libp2p advertises a public address only once AutoNAT has confirmed it, which Halley does not run.
- * So one that `listen` names is confirmed here. Those of a wildcard wait for their test
- * (reach/reachability.ts): peers in a private network would dial them first, and a firewall may
- * drop such dials.
+ * So a public address that `listen` names is confirmed here. The addresses of a wildcard such as
+ * 0.0.0.0 wait for their test (reach/reachability.ts), because peers in a private network would
+ * dial them first, and a firewall may drop such dials.
  */
 function confirmNamedAddresses(host: Host, listen: readonly string[]): void {
   const { components } = host as unknown as { components: Components }
@@ -328,8 +336,8 @@ function cancelAddressUpdate(host: Host): void {
 }
 
 /**
- * The handler of pings echoes all that it gets, and buffers it without limit for a peer that does
- * not read.
+ * Limits libp2p's ping handler to UNREAD_PING_BYTES. By itself it echoes all that it gets, and
+ * buffers that without limit for a peer that does not read.
  */
 function limited(echo: StreamHandler): StreamHandler {
   return (stream, connection) => {

@@ -1,7 +1,9 @@
-// libp2p's identify and identify push, by which peers tell each other their addresses.
+// Adapts libp2p's services identify and identify push. With identify, peers tell each other their
+// addresses and protocols. A push announces a later change.
 //
 // A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it
-// into their routing tables. It still answers, so that others can join through it.
+// into their routing tables. It still answers Kademlia's requests, so that others can join through
+// it.
 import { defined } from '@halley/basics'
 import { type IdentifyInit, type IdentifyPushInit, identify, identifyPush } from '@libp2p/identify'
 import {
@@ -32,7 +34,10 @@ export function identifyServices(
   const offered = (protocols: string[]): string[] =>
     isVisitor() && isUnreachable() ? protocols.filter((one) => one !== KAD_PROTOCOL) : protocols
 
-  /** Identify takes this node's protocols from its own entry in the peer store. */
+  /**
+   * Makes identify report the `offered` protocols. It reads them from this node's own entry in the
+   * peer store.
+   */
   const withOwnOffer = (components: Components): Components => {
     const { peerId, peerStore } = components
     const get: typeof peerStore.get = async (id, options) => {
@@ -93,7 +98,8 @@ function checked(components: Components): Components {
     peerStore: {
       get: (...peer) => peerStore.get(...peer),
       merge,
-      // The metadata is a copy of the entry's, and would undo what the program has written since.
+      // The metadata is left out. It is an earlier copy of the entry's, and would undo what the
+      // program has written since.
       patch(peer, { addresses, metadata: _, ...data }) {
         const usable = addresses?.filter(({ multiaddr }) => peerAddresses([multiaddr]).length > 0)
         return patch(peer, { ...data, ...defined({ addresses: usable }) })

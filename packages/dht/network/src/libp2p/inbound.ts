@@ -42,8 +42,8 @@ export class Inbound {
   readonly #connections: Shares
   readonly #handshakeMs: number
   /**
-   * Oldest first. Keyed by timeline, the only object that libp2p shares between a socket and its
-   * connection.
+   * The pending connections, oldest first. Keyed by timeline, the only object that libp2p shares
+   * between a socket and its connection.
    */
   readonly #pending = new Map<Connection['timeline'], Pending>()
 
@@ -53,6 +53,9 @@ export class Inbound {
     this.#connections = new Shares(maxConnections)
   }
 
+  /**
+   * libp2p's hooks for a new socket, and for the end of its handshake. Returning true refuses it.
+   */
   readonly gater: ConnectionGater = {
     denyInboundConnection: (socket) => {
       if (socket.status !== 'open' || !this.#connections.hasRoomFor([sourceOf(socket.remoteAddr)]))
@@ -70,6 +73,10 @@ export class Inbound {
     }
   }
 
+  /**
+   * Counts each open connection, and ends its pending state when it is admitted or the program
+   * serves it.
+   */
   watch(libp2p: Libp2p, access: AccessControl): void {
     libp2p.use(async (stream, connection, next) => {
       next(stream, connection)

@@ -4,7 +4,10 @@ import type { PeerInfo } from '@libp2p/interface'
 import { withLastAnswer } from '../machine.ts'
 import type { TransportFactory } from './types.ts'
 
-/** A listener on a wildcard address reads the interfaces whenever libp2p asks for its addresses. */
+/**
+ * Makes a transport's listeners return their last addresses if reading the interfaces fails. A
+ * listener on a wildcard address reads the interfaces whenever libp2p asks for its addresses.
+ */
 export function withLastAddresses(create: TransportFactory): TransportFactory {
   return (components) => {
     const transport = create(components)
@@ -23,7 +26,10 @@ interface MdnsService {
   readonly mdns?: { update(): void }
 }
 
-/** mDNS looks for new interfaces every five seconds. */
+/**
+ * Loads mDNS, and ignores a failure of its search for new interfaces, which runs every five
+ * seconds.
+ */
 export async function guardedMdns(
   onPeer?: (peer: PeerInfo) => void
 ): Promise<ReturnType<typeof import('@libp2p/mdns').mdns>> {

@@ -1,6 +1,6 @@
-// Finds a peer that has moved. libp2p asks its peer routing only for a peer without addresses, and
-// here addresses do not expire (host.ts). So if a dial by id fails at addresses that libp2p would
-// have forgotten, the peer is looked up and dialled again.
+// Finds a peer whose addresses have changed. libp2p searches for a peer only if it has no addresses
+// of it, and Halley never lets addresses expire (host.ts). So if a dial by id fails, and the
+// addresses are older than libp2p's usual limit, the peer is looked up and dialled again.
 
 import { LruMap } from '@halley/basics'
 import { wallMs } from '@halley/clock'
@@ -11,7 +11,9 @@ import type { Components } from './types.ts'
 /** How long libp2p by default trusts an address. */
 const TRUSTED_MS = 3_600_000
 const LOOKUP_MS = 30_000
-/** The dials of a lookup may fail too, and begin further lookups. */
+/**
+ * The limit on concurrent lookups. The dials of a lookup may fail too, and begin further lookups.
+ */
 const LOOKUPS_AT_ONCE = 8
 const MAX_PEERS = 4_096
 
@@ -33,6 +35,7 @@ export function findMovedPeers(
   )
   let lookups = 0
 
+  /** Looks the peer up if its addresses are old. Resolves to whether it was found. */
   async function isFoundAgain(peer: PeerId, caller: AbortSignal | undefined): Promise<boolean> {
     if (isNode(peer) || wallMs() < (trustedUntil.peek(peer.toString()) ?? 0)) return false
     // Without addresses, libp2p has made the lookup itself.

@@ -1,5 +1,6 @@
-// The stream multiplexer: libp2p's yamux, with fewer writes, smaller frames, and signs of life
-// during a transfer.
+// The stream multiplexer: libp2p's yamux, with three changes to what it sends. Small control frames
+// are joined into one write (`withJoinedFrames`). Large frames are split (`withSmallFrames`). And
+// the receiver of a long transfer shows that it is alive (`sendSignsOfLife`).
 import { steadyMs } from '@halley/clock'
 import type {
   AbortOptions,
@@ -21,8 +22,8 @@ import { Layer } from './layer.ts'
 export const WINDOW_BYTES = 2 ** 21
 
 /**
- * The sender of bulk data hears from its receiver after this many bytes, or one frame, unless it
- * has just done so.
+ * The receiver of bulk data sends a sign of life once this many bytes, or one larger frame, have
+ * arrived, but at most once in `ms`.
  */
 const SIGN_OF_LIFE = { bytes: 32 * 1024, ms: 100 }
 
@@ -63,7 +64,8 @@ interface Multiplexed {
 }
 
 /**
- * libp2p does not show what a connection is made of, but gives it the `timeline` of its transport.
+ * The multiplexer and the transport of each connection, by `connection.timeline`. libp2p does not
+ * expose them, but a connection and its transport share that object.
  */
 export const byTimeline = new WeakMap<MessageStream['timeline'], Multiplexed>()
 
@@ -104,11 +106,11 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
 }
 
 /**
- * A frame without data waits for the end of this iteration of the event loop, and takes along the
- * frames that follow it. So one encrypted message opens a stream, or accepts it, instead of three
- * or four. The data of an open stream never waits on its own. Nor does the end of a program's
- * stream: the program may exit right after `close()`, and the reader would take the stream for cut
- * off.
+ * Joins frames into fewer writes. A frame without data waits for the end of this iteration of the
+ * event loop, and the frames that follow it are sent in the same write. So one encrypted message
+ * opens a stream, or accepts it, instead of three or four. The data of an open stream never waits
+ * on its own. Nor does the end of a program's stream: the program may exit right after `close()`,
+ * and the reader would take the stream for cut off.
  */
 function withJoinedFrames(
   connection: MessageStream,
@@ -177,7 +179,10 @@ function isWindowUpdate(frame: Uint8Array | Uint8ArrayList): boolean {
   )
 }
 
-/** False while the connection is closing, because its last frame then takes all others along. */
+/**
+ * Whether the frame closes a stream of the embedding program. False while the connection is
+ * closing, because its last frame flushes all waiting ones anyway.
+ */
 function endsProgramStream(
   frame: Uint8Array | Uint8ArrayList,
   { status, streams }: StreamMuxer
@@ -190,9 +195,9 @@ function endsProgramStream(
 }
 
 /**
- * Yamux answers data only when half of a window is used, which takes 8 s at 1 Mbit/s. The sender's
- * ping waits behind that data, so it would take the connection for dead. A window update that
- * grants nothing changes no stream.
+ * Sends empty window updates while bulk data arrives. Yamux answers data only when half of a window
+ * is used, which takes 8 s at 1 Mbit/s. The sender's ping waits behind that data, so it would take
+ * the connection for dead. A window update that grants nothing changes no stream.
  */
 function sendSignsOfLife(connection: MessageStream, muxer: StreamMuxer): void {
   let unanswered = 0

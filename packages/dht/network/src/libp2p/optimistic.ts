@@ -2,8 +2,8 @@
 // accepts by echoing the proposal. libp2p waits for that echo, which costs a round trip for each
 // connection and each stream. Here the first data follows the proposal at once, and only the reader
 // waits. The peer sees the same bytes as ever, so this works with any release. But libp2p drops a
-// stream that has ended before the connection's upgrade is complete, so a stream of the first
-// flight has to stay open until it gets an answer.
+// stream that has ended before the connection's upgrade is complete, so a stream that is opened
+// right behind the handshake has to stay open until it gets an answer.
 //
 // libp2p 3 declares the option `negotiateFully`, but ignores it. It does leave the selection to a
 // multiplexer that offers it.
@@ -25,7 +25,8 @@ const echoes = new WeakMap<MessageStream, Promise<void>>()
 
 /**
  * Resolves when the peer has accepted the stream's protocol. Nothing may read the stream before.
- * Undefined if it was selected in full.
+ * Undefined if libp2p has selected the protocol in the usual way, so that there is nothing to wait
+ * for.
  * @throws UnsupportedProtocolError if the peer refuses; Error if the stream ends first
  */
 export function acceptance(stream: MessageStream): Promise<void> | undefined {
@@ -62,8 +63,9 @@ function optimistic(muxer: StreamMuxer): StreamMuxer {
 }
 
 /**
- * What libp2p is given of a dialled transport while it selects the encryption. It gets its echo at
- * once.
+ * Stands in for a dialled transport while libp2p selects the encryption. It echoes libp2p's
+ * proposal at once, so that the Noise handshake begins without waiting. encrypter.ts waits for the
+ * real echo before it reads.
  */
 export class Proposing extends Layer {
   constructor(raw: MessageStream, protocol: string) {
@@ -74,7 +76,8 @@ export class Proposing extends Layer {
 }
 
 /**
- * A protector is libp2p's only hook between a transport and the selection.
+ * Wraps each dialled transport in `Proposing`. It protects nothing: a "protector" is just libp2p's
+ * only hook between a transport and the selection.
  * @param protocol that of the node's only encrypter
  */
 export function proposing(protocol: string): ConnectionProtector {
@@ -89,12 +92,16 @@ export function proposing(protocol: string): ConnectionProtector {
   }
 }
 
-/** Two lines, each after its length. A length below 128 is one byte. */
+/**
+ * The bytes that propose a protocol: two lines, each after its length. A length below 128 is one
+ * byte.
+ */
 function proposalOf(protocol: string): Buffer {
   const lines = ['/multistream/1.0.0\n', `${protocol}\n`]
   return Buffer.from(lines.map((line) => String.fromCharCode(line.length) + line).join(''))
 }
 
+/** Reads the peer's echo of the proposal off the stream, and settles the stream's `acceptance`. */
 function expectEcho(stream: MessageStream, protocol: string): void {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   let missing = proposalOf(protocol)

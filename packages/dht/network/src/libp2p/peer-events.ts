@@ -3,12 +3,13 @@
 //
 //   1. A peer with only stalled connections is missing from `getPeers()`. If the program listens
 //      for `peer:disconnect`, it gets that event then, and `peer:connect` when the peer is back.
-//      Other programs get neither, because they could only open streams that they still have.
+//      A program without such a listener gets neither event. It would not know of the loss, and
+//      would open streams that it still has.
 //   2. If stalled connections end beside a newer one, the program gets both events. Otherwise one
 //      that opens its streams on `peer:connect` would be left without any.
 //   3. A protocol that the program dials in its listener of such a `peer:connect` replaces its
-//      earlier streams to that peer. It takes those for lost, and would otherwise receive a feed
-//      twice.
+//      earlier streams to that peer. The program considers those streams lost, and would otherwise
+//      receive the same data twice.
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
 import { isIrreplaceable, isLive, isStalled, onStall } from './stalls.ts'
@@ -25,7 +26,7 @@ export function reportStalls(host: Libp2p): void {
   /** The program's streams to the peer whose `peer:connect` is being dispatched. */
   let outlived: readonly Stream[] = []
 
-  // libp2p's own event would be the second one.
+  // Suppresses libp2p's own event for a peer that was reported as disconnected already.
   host.addEventListener('peer:disconnect', (event) => {
     const hasEnded = host.getConnections(event.detail).length === 0
     if (hasEnded && gone.delete(`${event.detail}`)) event.stopImmediatePropagation()
@@ -47,6 +48,7 @@ export function reportStalls(host: Libp2p): void {
     outlived = []
   }
 
+  /** Applies rule 1. */
   function reportChange(peer: PeerId): void {
     if (gone.has(`${peer}`)) {
       if (!host.getConnections(peer).some(isLive)) return
@@ -58,6 +60,7 @@ export function reportStalls(host: Libp2p): void {
     }
   }
 
+  /** Applies rule 2. */
   function reportReconnection(peer: PeerId): void {
     const left = host.getConnections(peer)
     if (!left.some(isLive) || left.some((one) => superseded.has(one))) return
@@ -85,6 +88,7 @@ export function reportStalls(host: Libp2p): void {
   const getPeers = host.getPeers.bind(host)
   host.getPeers = () => getPeers().filter((peer) => !isSilent(peer))
 
+  // Rule 3.
   const dialProtocol = host.dialProtocol.bind(host)
   host.dialProtocol = (target, protocols, options) => {
     const replaced = outlived.filter(({ protocol }) => [protocols].flat().includes(protocol))

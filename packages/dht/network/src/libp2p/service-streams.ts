@@ -1,6 +1,9 @@
-// The streams of a program's protocols that have a topology, such as those of gossipsub. Their
-// service opens a stream when it is told of a connection, and keeps it until it ends. So such a
-// stream does not wait on a silent connection (stalls.ts), and its service is told of the next one.
+// Moves the streams of services such as gossipsub to a working connection when theirs goes silent.
+//
+// Such a service registers a topology, which is libp2p's listener for the peers of a protocol. It
+// opens a stream when it is told of a connection, and keeps that stream until it ends. A program's
+// other streams wait on a silent connection (stalls.ts). These are marked as `replaceable` instead.
+// So they end at once, and their service is told of another connection.
 import { setImmediate } from 'node:timers/promises'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { isProgramStream } from '../protocol.ts'
@@ -18,7 +21,8 @@ export function replaceServiceStreams(host: Libp2p, registrar: Components['regis
       void topology.onConnect?.(remotePeer, live)
   }
 
-  // The service may have passed over a newer connection, because it still had this stream.
+  // Offers the service a live connection after its stream has ended. The service may have ignored a
+  // newer connection, because it still had this stream.
   async function replace(stream: Stream, connection: Connection): Promise<void> {
     // The service has to see the end of its stream first.
     await setImmediate()

@@ -1,10 +1,23 @@
+// Keeps a silent connection for the streams of the embedding program, while the node itself
+// continues without it.
+//
+// Halley gives up a connection after a few silent seconds, because its requests can fail over, and
+// a new connection recovers sooner than TCP's backoff. A program's stream cannot move to another
+// connection. So a connection that carries one is "stalled" instead of closed:
+//
+//   1. The node treats the connection as gone. Its own streams there end, the peer is reported as
+//      lost, and a dial opens another connection.
+//   2. The connection is back when it answers a ping. It is closed when it has been silent for
+//      another STALL_MS (heartbeats.ts).
+//
+// A relay cannot see what its connections carry, so it keeps them all.
 import { type Connection, isPeerId, type Libp2p, type Stream } from '@libp2p/interface'
 import { HALLEY_PROTOCOLS, isProgramStream, RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
 import { hasUnconfirmedWrites, withUnconfirmedWrites } from './unconfirmed.ts'
 
 /**
- * TCP doubles its pause after each retransmission, so a gap of 20 s can silence a connection
- * for 40.
+ * How long a connection may stay stalled. TCP doubles its pause after each retransmission, so a
+ * route that is gone for 20 s (a "gap") can silence a connection for 40 s.
  */
 export const STALL_MS = 45_000
 
@@ -83,8 +96,9 @@ export function avoidingStalled(
   open: Libp2p['dial']
 ): Libp2p['dial'] {
   /**
-   * libp2p does not join forced dials. Several new connections would keep the peer from being told
-   * that the old ones are dead (reach/moves.ts).
+   * The forced dials in flight, which concurrent callers share. libp2p would open a connection for
+   * each caller. Several new connections would keep the peer from being told that the old ones are
+   * dead (reach/moves.ts).
    */
   const dials = new Map<string, Promise<Connection>>()
   return async (target, options = {}) => {

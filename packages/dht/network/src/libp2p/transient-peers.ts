@@ -22,8 +22,8 @@ const LIBP2P_METADATA = new Set(['AgentVersion', 'ProtocolVersion', DIALLED, 'la
 const unverifiedWrites = new WeakMap<PeerStore, Set<{ readonly peer: PeerId }>>()
 
 /**
- * The methods by which Halley stores what peers say. An address that arrives otherwise is the
- * program's.
+ * The peer store's `merge` and `patch`, for addresses that Halley has from peers. Writes through
+ * these leave a peer transient. An address that is stored in any other way counts as the program's.
  */
 export function forUnverifiedAddresses(peerStore: PeerStore): Pick<PeerStore, 'merge' | 'patch'> {
   const writes = unverifiedWrites.getOrInsertComputed(peerStore, () => new Set())
@@ -35,14 +35,19 @@ export function forUnverifiedAddresses(peerStore: PeerStore): Pick<PeerStore, 'm
   return { merge: noting('merge'), patch: noting('patch') }
 }
 
-/** Returns a function to be called before a peer is dialled. */
+/**
+ * Starts enforcing the limit. Returns a function to be called before a peer is dialled, so that its
+ * new entry counts as transient.
+ */
 export function limitTransientPeers(host: Libp2p): (peer: PeerId) => void {
+  /** The peers that are being dialled or have just connected, and may have no entry yet. */
   const expected = new LruMap<string, true>(MAX_EXPECTED)
   const expect = (peer: PeerId): void => void expected.set(peer.toString(), true)
   const isConnected = (peer: PeerId): boolean => host.getConnections(peer).length > 0
   /** The bytes of each transient peer, in the order of their last updates. */
   const sizes = new Map<string, number>()
   let total = 0
+  /** Stops counting a peer as transient. */
   const release = (id: string): void => {
     total -= sizes.get(id) ?? 0
     sizes.delete(id)
@@ -69,6 +74,7 @@ export function limitTransientPeers(host: Libp2p): (peer: PeerId) => void {
     const wasTransient = hasArrived || sizes.has(id)
     release(id)
     if (!wasTransient || isMarked(peer)) return
+    // An address from neither a peer nor a dial is the program's, so the peer stays.
     if (gainsAddress(update) && !isUnverified && !recordsDial(update)) return
     sizes.set(id, sizeOf(peer))
     total += sizes.get(id)!
@@ -94,11 +100,15 @@ export function gainsAddress({ peer, previous }: PeerUpdate): boolean {
   return peer.addresses.some(({ multiaddr }) => !before.has(`${multiaddr}`))
 }
 
-/** libp2p stores the address of a successful dial together with its time. */
+/**
+ * Whether the update is libp2p's record of a dial. It stores the address of a successful dial
+ * together with its time.
+ */
 function recordsDial({ peer, previous }: PeerUpdate): boolean {
   return `${peer.metadata.get(DIALLED)}` !== `${previous?.metadata.get(DIALLED)}`
 }
 
+/** Whether the entry has a tag, or metadata other than libp2p's own. */
 function isMarked({ tags, metadata }: Peer): boolean {
   return tags.size > 0 || metadata.keys().some((name) => !LIBP2P_METADATA.has(name))
 }

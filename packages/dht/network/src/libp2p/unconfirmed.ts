@@ -1,7 +1,9 @@
-// Knows whether a connection may still hold bytes that the program has written. A stream cannot
-// tell: its bytes leave it for the buffers of the system and of relays, and it leaves its
-// connection when both ends have closed it. The answer to a ping confirms all that preceded the
-// ping.
+// Knows whether a connection may still hold bytes that the program has written. closing.ts and
+// stalls.ts ask this before they give up a connection.
+//
+// The streams cannot tell that. Their bytes move on into the buffers of the system and of relays,
+// and a stream is removed from its connection once both ends have closed it. So the writes are
+// counted here. A write is "confirmed" when the peer has answered a ping that was sent after it.
 import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
@@ -14,6 +16,7 @@ import { byTimeline } from './muxer.ts'
  */
 const CONFIRM_MS = 1_000
 
+/** The program's writes on one connection. */
 interface Writes {
   /** Counts the writes. The end of a stream is one too. */
   made: number
@@ -40,13 +43,16 @@ function writesOf(connection: Connection): Writes {
   }))
 }
 
-/** @param ping never rejects */
+/**
+ * Starts counting the writes to the program's streams.
+ * @param ping sends a ping that confirms them, and never rejects
+ */
 export function noteProgramStreams(
   host: Libp2p,
   ping: (connection: Connection) => Promise<unknown>
 ): void {
-  // The next heartbeat would be too late: if the peer vanished before it, a stop would wait for
-  // bytes that have long arrived.
+  // Pings until the writes of all closed streams are confirmed. The next heartbeat would be too
+  // late: if the peer vanished before it, a stop would wait for bytes that have long arrived.
   async function confirmClosed(connection: Connection): Promise<void> {
     const writes = writesOf(connection)
     if (writes.isConfirming) return
@@ -91,9 +97,11 @@ export function hasUnconfirmedWrites(connection: Connection): boolean {
 }
 
 /**
- * Whether the program relies on the node to deliver a stream: it has closed it, and does not learn
- * of the delivery from an answer. A stream that is still open is a feed or a transfer that the
- * program cancels, and one that it still reads is a request that it gives up.
+ * Whether the program relies on the node to deliver a stream's last bytes. That is so if the
+ * program has closed the stream, and neither awaits nor has got an answer on it.
+ *
+ * Other streams are not worth waiting for when the node stops. One that is still open is a feed or
+ * a transfer that the program cancels. One that it still reads is a request that it gives up.
  */
 export function owesDelivery(connection: Connection): boolean {
   return withUnconfirmedWrites(connection).some((stream) => {
@@ -103,6 +111,9 @@ export function owesDelivery(connection: Connection): boolean {
   })
 }
 
+/**
+ * The program's streams that have unsent bytes or unconfirmed writes. A stream may be listed twice.
+ */
 export function withUnconfirmedWrites(connection: Connection): Stream[] {
   const waiting = connection.streams.filter(
     (one) => isProgramStream(one) && one.writeBufferLength > 0

@@ -119,8 +119,8 @@ export class SocketServer {
   }
 
   /**
-   * A socket that stays silent is closed, and so is the oldest if there are too many. Neither can
-   * then keep a node out.
+   * Limits a socket until it has become a WebSocket. It is closed if that takes too long, and the
+   * oldest is closed if there are too many. So idle sockets cannot keep a node out.
    */
   #watch(socket: Socket): void {
     const { maxHalfOpen, handshakeTimeoutMs } = this.#tuning

@@ -27,7 +27,10 @@ const GROWTH = 32
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** Its `then` costs less than `queueMicrotask`, which creates an async resource. */
+/**
+ * A resolved promise, for queueing microtasks. Its `then` costs less than `queueMicrotask`, which
+ * creates an async resource.
+ */
 const SETTLED = Promise.resolve()
 
 /** A frame. A large one may consist of several buffers. */
@@ -117,6 +120,10 @@ function endOf(stream: Stream): Promise<unknown> {
   return new Promise((resolve) => stream.addEventListener('end', resolve, { once: true }))
 }
 
+/**
+ * A frame of at least this size is put together in a shared buffer, if the decoder was given
+ * `spare`. At most SPARE_BUFFERS of those are kept.
+ */
 const REUSED_BYTES = 16_384
 const SPARE_BUFFERS = 8
 
@@ -129,8 +136,8 @@ export class FrameDecoder {
   readonly #maxFrameBytes: number
   readonly #headerBytes: number
   /**
-   * Begins with a copy of the bytes of an unfinished frame. A view would keep its whole chunk
-   * alive, which a peer can pad to 64 KiB for each byte.
+   * The buffer of an unfinished frame. Its first `#bufferedBytes` are a copy of what has arrived. A
+   * view would keep its whole chunk alive, which a peer can pad to 64 KiB for each byte.
    */
   #unfinished: Buffer = NO_BYTES
   #bufferedBytes = 0
@@ -140,7 +147,7 @@ export class FrameDecoder {
 
   /**
    * @param spare buffers that decoders with the same limit share. A frame of REUSED_BYTES or more
-   *   is then valid only while it is pushed
+   *   is then valid only during the receiver's `push`
    */
   constructor(maxFrameBytes: number, headerBytes = HEADER_BYTES, spare?: Buffer[]) {
     this.#spare = spare

@@ -2,9 +2,9 @@
 // holds. Ids cost nothing and addresses do, so without this one machine could fill the tables of
 // all nodes, and every path of a lookup would begin with a liar (`halley lab run capture`).
 //
-// A range is a /24 of IPv4 or a /48 of IPv6. It gets two places at each distance from this node, so
-// the nodes of an honest range can still be found. A node without a place is only left out of
-// lookups: it can still store objects like any other.
+// A range is a /24 of IPv4 or a /48 of IPv6. It gets two places in the table at each distance from
+// this node (in each Kademlia bucket), so the nodes of an honest range can still be found. A node
+// without a place is only left out of lookups: it can still store objects like any other.
 
 import { CountMap } from '@halley/basics'
 import { sharedPrefixBits } from '@halley/membership'
@@ -45,8 +45,8 @@ export class RangeBound {
   }
 
   /**
-   * Undefined if the bound does not apply. The nodes of one cluster often share a range, so it does
-   * not apply to this node's own.
+   * The range of an address, or undefined if the limit does not apply to it. This node's own range
+   * is exempt, because the nodes of one cluster often share a range.
    */
   rangeOf(address: string): string | undefined {
     const range = rangeOf(address)
@@ -64,8 +64,8 @@ export class RangeBound {
 }
 
 /**
- * Undefined for a private address, and for a relay's: many honest nodes are behind one, and it
- * limits their number itself.
+ * The range of an address. Undefined for a private address and for a relayed one. Many honest nodes
+ * are behind one relay, and the relay limits their number itself.
  */
 function rangeOf(address: string): string | undefined {
   const ip = ipOf(address)?.replace(/^::ffff:(?=\d+\.)/, '')

@@ -1,5 +1,6 @@
-// Sends Kademlia's FIND_NODE. A connection has one stream for all requests of each side, as
-// libp2p's specification allows, because opening a stream costs several times as much as a request.
+// Sends Kademlia's FIND_NODE, the request of a lookup, over a connection. All requests of this node
+// to one peer share one stream, as libp2p's specification allows. Opening a stream costs several
+// times as much as a request.
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -44,8 +45,8 @@ export function askOnOpenStreams(
   async function ask(peer: NodeId, key: Uint8Array, signal: AbortSignal): Promise<NodeId[]> {
     const connection = await dialPeer({ dial }, parsedPeerId(peer), { signal })
     const used = channels.get(connection)
-    // kad-dht resets a stream that has been idle for ten seconds, perhaps while this request is on
-    // its way.
+    // A request that fails on a used stream is repeated on a new one. The peer's kad-dht resets a
+    // stream that has been idle for ten seconds, perhaps while this request is in flight.
     const response = await used?.request(key, signal).catch(() => signal.throwIfAborted())
     if (response !== undefined) return response
     if (channels.get(connection) === used)

@@ -1,5 +1,6 @@
-// Checks what peers send to kad-dht. By itself it reads messages of 4 MB, and stores the records,
-// peers and addresses in them.
+// Checks what peers send to kad-dht. By itself, kad-dht reads messages of up to 4 MB, and stores
+// the records, peers and addresses in them. So kad-dht.ts gives it a `Layer` in place of each
+// stream, and only checked messages are passed into that.
 import type { MessageStream, Stream, StreamHandler } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -20,7 +21,7 @@ import type { NamedNodes } from './named-nodes.ts'
 /** The limit on the size of a request, which holds only one key. */
 const REQUEST_BYTES = 16 * 1024
 
-/** kad-dht only writes, reads and ends its streams. */
+/** A layer can stand in for a stream, because kad-dht only writes, reads and ends its streams. */
 const asStream = (layer: MessageStream): Stream => layer as Stream
 
 export function withCheckedRequests(answer: StreamHandler): StreamHandler {
@@ -32,9 +33,9 @@ export function withCheckedRequests(answer: StreamHandler): StreamHandler {
 }
 
 /**
- * This overlay stores no records. A plain kad-dht node cannot know that, so its requests are no
- * faults: a put fails, and a provider record is dropped, because the protocol has no response to
- * it.
+ * Passes a peer's lookups on to kad-dht, one at a time. This overlay stores no records. A plain
+ * kad-dht node cannot know that, so its other requests are not faults: a put fails, and a provider
+ * record is dropped, because the protocol has no response to it.
  */
 async function passRequests(from: Stream, to: Layer): Promise<void> {
   const messages = lpStream(from, {
@@ -51,8 +52,9 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
     if (type === TYPES.addProvider) continue
     if (type === TYPES.putValue || type > TYPES.ping)
       throw new Error('this overlay answers only lookups')
-    // kad-dht refuses a key that is no multihash, so it gets only those of SHA-256, which begin
-    // with 0x12. Either response has just the nearer peers.
+    // kad-dht refuses GET_PROVIDERS for a key that is not a multihash. So unless the key begins
+    // like that of SHA-256, with 0x12, the request is served as FIND_NODE. Both responses have just
+    // the nearer peers.
     const served = type === TYPES.getProviders && key?.[0] !== 0x12 ? TYPES.findNode : type
     to.onData(new Uint8ArrayList(...withLength(encodeMessage(served, key))))
     // The next request waits until this response is sent, so a peer that never reads cannot fill
@@ -62,7 +64,10 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
   }
 }
 
-/** @param named receives the nodes that the response names, so that kad-dht can dial them */
+/**
+ * Wraps a stream that kad-dht has opened, so that its one response has only usable addresses.
+ * `named` receives the nodes that the response names, so that kad-dht can dial them
+ */
 export function withCheckedResponse(stream: Stream, named: NamedNodes): Stream {
   const checked = new Layer(stream)
   const pass = (response: Uint8ArrayList): void => {

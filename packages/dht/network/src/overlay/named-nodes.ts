@@ -15,7 +15,10 @@ import type { NamedPeer } from './kad-messages.ts'
  */
 const MAX_NODES = 2_048
 
-/** Bytes are kept as Latin-1 text, because a view would keep its whole message alive. */
+/**
+ * A node that a response has named. The bytes of its addresses are kept as Latin-1 text, because a
+ * view would keep its whole message alive.
+ */
 interface Named {
   readonly id: NodeId
   /**
@@ -23,7 +26,7 @@ interface Named {
    * have said.
    */
   addresses: readonly string[]
-  /** Where it has answered a datagram of the last node that said so. */
+  /** Its UDP address, from the latest response that had one (../datagrams/datagrams.ts). */
   udpAddress?: string | undefined
 }
 

@@ -42,7 +42,7 @@ interface OverlayInit {
 export class Overlay {
   readonly core: Core
   readonly #init: OverlayInit
-  /** A function that cancels it, for each timer. */
+  /** For each running timer, the function that cancels it. */
   readonly #timers = new Set<() => void>()
   readonly #requests = new Set<AbortController>()
 
@@ -90,6 +90,10 @@ export class Overlay {
     })
   }
 
+  /**
+   * The core's `closest`. Returns the list itself if the core answers at once, and otherwise a
+   * promise.
+   */
   closest(key: string, count: number, options: ClosestOptions = {}): NodeId[] | Promise<NodeId[]> {
     let known: NodeId[] | undefined
     let found = (list: NodeId[]): void => {

@@ -82,7 +82,7 @@ export class RoutingTable {
     return this.#addresses.get(id)?.addresses.map((address) => parsedAddress(address))
   }
 
-  /** A node of the table as a datagram names it. */
+  /** A node's id and addresses, encoded for the answer to a datagram (`encodePeer`). */
   encoded(id: NodeId): Uint8Array | undefined {
     return this.#addresses.get(id)?.encoded
   }
@@ -91,7 +91,10 @@ export class RoutingTable {
     if (this.#addresses.delete(id)) this.bound?.release(id)
   }
 
-  /** kad-dht loses the changes that are made while it splits a bucket. */
+  /**
+   * Runs the changes one at a time, because kad-dht loses those that are made while it splits a
+   * bucket.
+   */
   #inTurn(change: () => Promise<void>): Promise<void> {
     const changed = this.#lastChange.then(change, change)
     this.#lastChange = changed

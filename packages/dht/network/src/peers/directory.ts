@@ -17,12 +17,18 @@ import type { NodeId } from '../port.ts'
 const MAX_NODES = 4096
 
 export class Directory {
+  /** The addresses that the responses of lookups have named. */
   readonly named = new NamedNodes()
   /** Has the addresses of the homes, however many other nodes come and go. */
   roster: Roster | undefined
+  /** The addresses that each node has reported itself (`sighted`). */
   readonly #reported = new LruMap<NodeId, readonly string[]>(MAX_NODES)
+  /** The addresses that other nodes have told of each node (`learn`). */
   readonly #learned = new LruMap<NodeId, readonly string[]>(MAX_NODES)
-  /** What others had said of a node at its last dial, and the store did not have before. */
+  /**
+   * For each node: the addresses from third parties that `store` last added to the peer store. The
+   * next call removes them again.
+   */
   readonly #added = new LruMap<NodeId, readonly string[]>(MAX_NODES / 4)
 
   /**
@@ -51,10 +57,14 @@ export class Directory {
   }
 
   /**
-   * To be called before a peer is dialled. Only its latest report counts as certified, and so is
-   * tried first. libp2p orders reports by the peer's wall clock, and would prefer old addresses
-   * after that clock was set back. What others say replaces what they said before, so that a liar
-   * cannot crowd out the program's addresses.
+   * Writes a peer's addresses to the peer store. To be called before the peer is dialled.
+   *
+   * Only the addresses that the peer itself has reported last are marked as certified, and so are
+   * tried first. libp2p orders a peer's reports by the peer's wall clock, and would prefer old
+   * addresses after that clock was set back.
+   *
+   * Addresses from third parties replace those that the previous call has added, so that a liar
+   * cannot crowd out the addresses that the program has stored.
    */
   async store(peer: PeerId, peerStore: PeerStore): Promise<void> {
     const id = peer.toString()

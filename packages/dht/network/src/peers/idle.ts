@@ -35,7 +35,7 @@ const CROWDED_MS = 2_000
  * A peer that has refused, or lacks the protocol, is asked again after this many times `idleMs`.
  */
 const ASK_AGAIN = 8
-/** The streams of these protocols stay open while they are idle. */
+/** An open stream of these protocols does not show that its connection is in use. */
 const LASTING = [HALLEY_PROTOCOL, LARGE_PROTOCOL, KAD_PROTOCOL, PARTING_PROTOCOL]
 
 export interface IdleParent {
@@ -91,6 +91,7 @@ export class IdleConnections {
     }
   }
 
+  /** Notes traffic with the peer, so that its connection is not idle. */
   use(peer: NodeId): void {
     this.#used.add(peer)
   }
@@ -115,6 +116,9 @@ export class IdleConnections {
     await stream.close()
   }
 
+  /**
+   * Begins a new period, and offers to close as many idle connections as exceed `keptConnections`.
+   */
   #sweep(): void {
     const { idleMs } = this.#tuning
     const now = steadyMs()

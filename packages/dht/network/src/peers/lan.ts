@@ -16,9 +16,11 @@ interface Heard {
   readonly lastAt: number
 }
 
-/** A node answers a query every 10 s. */
+/** A peer is forgotten after this long without an answer. A node answers a query every 10 s. */
 const FORGET_MS = 35_000
-/** Anybody in the LAN can forge answers. */
+/**
+ * Limits on the peers and on the addresses of each, because anybody in the LAN can forge answers.
+ */
 const PEERS = 256
 const ADDRESSES = 8
 

@@ -1,8 +1,8 @@
 // Tells a paused or starved peer from a dead connection, so that its connections are kept.
 //
 // Hanging up helps only if a new connection would do better. With a paused process it would not,
-// and it is costly: all its peers keep dialling, and when it resumes it has a handshake with each
-// of them to make before it can serve. So halfway through a silence, this node opens a bare TCP
+// and it is costly: all its peers keep dialling, and when it resumes it has to make a handshake
+// with each of them before it can serve. So halfway through a silence, this node opens a bare TCP
 // connection to the peer's port, and sends the first words of a handshake:
 //
 //   the connection is refused, or never opens   the process or the route is gone   hang up
@@ -74,6 +74,7 @@ export class Pauses {
     }
   }
 
+  /** Marks the connection as paused, until any bytes arrive on it. */
   #keep(connection: Connection): void {
     const peer = connection.remotePeer.toString()
     const stopListening = onBytesOf(connection, () => {
@@ -86,8 +87,8 @@ export class Pauses {
   }
 
   /**
-   * Only the machine at the other end of the connection is dialled, whatever addresses the peer has
-   * named.
+   * Opens the test connection, if the peer has a plain TCP port. Only the machine at the other end
+   * of the connection is dialled, whatever addresses the peer has named.
    */
   #try({ direct, remotePeer, remoteAddr }: Connection): Trial | undefined {
     const ip = ipOf(remoteAddr)

@@ -12,12 +12,12 @@
 // later by the other one. So a short interruption does not lead to two connections. A peer whose
 // connection was closed as idle (idle.ts) has parted, and is not lost: it stays in the roster and
 // the routing table until a dial fails, or for `abandonAfterMs`. So does a home that was only
-// sighted: it has answered a datagram.
+// "sighted", which means that it has answered a datagram without being connected.
 //
 // A bootstrap address is dialled until a node answers there. It is `#untried` until its first dial
 // has ended, which the node's start waits for. It is `#unanswered` until it answers or the operator
-// is told. And it is `#awaited` while its node may merely be busy, in which case no key counts as
-// absent yet.
+// is told. And it is `#awaited` while its node may merely be busy, in which case that node may have
+// data, and a read may not yet conclude that a key is absent.
 import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
 import type { KnownPeer, Roster } from '@halley/membership'
@@ -109,7 +109,7 @@ export class Presence {
   readonly #stopExpiry: () => void
   /** For each peer that was found at a bootstrap address: that address. */
   readonly #bootstrapOf = new Map<NodeId, string>()
-  /** What the last dial of each bootstrap address came to. */
+  /** The outcome of the last dial of each bootstrap address, as text for operators. */
   readonly bootstrapDials = new Map<string, string>()
   readonly #untried = new Set<string>()
   /**
@@ -193,8 +193,8 @@ export class Presence {
   }
 
   /**
-   * Whether the node is neither connected nor lost. A lost one has to be dialled, because a
-   * datagram does not show that it can serve.
+   * Whether an answer to a datagram may count as a sighting of the node: it is neither connected
+   * nor lost. A lost node has to be dialled, because a datagram does not show that it can serve.
    */
   maySight(id: NodeId): boolean {
     return (
@@ -204,7 +204,10 @@ export class Presence {
     )
   }
 
-  /** A bootstrap node stays connected, because it is the way back after a partition. */
+  /**
+   * Whether an idle connection to the peer may be closed. A bootstrap node stays connected, because
+   * it is the way back after a partition.
+   */
   mayPart(id: NodeId): boolean {
     return this.#identified.get(id) !== undefined && !this.#bootstrapOf.has(id)
   }
@@ -393,9 +396,9 @@ export class Presence {
   }
 
   /**
-   * A plain libp2p peer is served even if identify fails twice, and then counts as one that names
-   * no protocols. So does any peer behind a circuit relay that limits the connection, because
-   * Halley's protocols do not run there.
+   * Runs identify. If that fails twice and the peer lacks Halley's handshake, it is served as a
+   * plain libp2p peer that names no protocols. So is any peer behind a circuit relay that limits
+   * the connection, because Halley's protocols do not run there.
    */
   async #identify(connection: Connection, tries: number): Promise<IdentifyResult> {
     const isLimited = connection.limits !== undefined
@@ -530,12 +533,16 @@ export class Presence {
     if ((await this.#access.decisionOn(relayed)) === false) this.#expected.delete(id)
   }
 
-  /** libp2p reports no disconnection while a stalled connection is left. */
+  /**
+   * Treats the peer as disconnected if all its remaining connections are stalled
+   * (libp2p/stalls.ts). libp2p reports no disconnection while any is left.
+   */
   #loseIfStalled({ remotePeer }: Connection): void {
     const left = this.#libp2p.getConnections(remotePeer)
     if (left.length > 0 && left.every(isStalled)) void this.#onDisconnect(remotePeer.toString())
   }
 
+  /** A stalled connection has answered again, so its peer counts as connected. */
   #recover(connection: Connection): void {
     if (!this.#agents.has(connection)) return
     if (!connection.direct) void this.#expectAdmitted(connection)
@@ -545,8 +552,8 @@ export class Presence {
   }
 
   /**
-   * If only the route to a peer is gone, as when a relay fails, the peer counts as connected while
-   * another route is dialled.
+   * The peer has no working connection left. If only the route to it is gone, as when a relay
+   * fails, the peer counts as connected while another route is dialled.
    */
   async #onDisconnect(id: NodeId): Promise<void> {
     const isPlain = this.#identified.has(id) && this.#identified.get(id) === undefined
@@ -571,15 +578,17 @@ export class Presence {
   }
 
   /**
-   * Whether to restore a connection. A visiting node that has joined a swarm leaves those to other
-   * visiting nodes alone, or the swarm could never close one. Other programs, such as those with
-   * gossipsub, rely on the node when a relay fails.
+   * Whether this node restores a lost connection to the peer. Usually it does: programs such as
+   * those with gossipsub rely on that when a relay fails. The exception is a visiting node that has
+   * joined a swarm. It does not restore connections to other visiting nodes, because the swarm
+   * could otherwise never close one.
    */
   #needs(id: NodeId): boolean {
     if (this.#parent.mayStore || this.#roster.has(id) || this.#bootstrapOf.has(id)) return true
     return !this.#libp2p.getProtocols().includes(SWARM_PROTOCOL)
   }
 
+  /** Reports the peer as disconnected or as parted, and redials it if necessary. */
   #onLost(id: NodeId): void {
     const agent = this.#identified.get(id)
     const wasReported = this.#paused.delete(id)
@@ -587,7 +596,8 @@ export class Presence {
     if (this.#stopped) return
     this.#roster.lost(id, steadyMs())
     if (this.#parent.hasParted(id)) return this.#onParted(id)
-    // A peer that is reported as disconnected gets a probe, which would open another connection.
+    // A peer that this node does not need is reported as parted. If it were reported as
+    // disconnected, the failure detector would ping it, which would open another connection.
     if (agent !== undefined && !wasReported) {
       if (this.#needs(id)) this.#parent.events.onDisconnected(id)
       else this.#onParted(id)
@@ -618,7 +628,7 @@ export class Presence {
     }
   }
 
-  /** Returns whether the node had parted. */
+  /** Ends a node's state of having parted. Returns whether it was in that state. */
   #endParting(id: NodeId): boolean {
     const hadParted = this.hasParted(id)
     if (hadParted) this.#roster.get(id)!.hasParted = false

@@ -1,4 +1,5 @@
-// Has the connections to a peer checked if frames are sent to it, and nothing comes back.
+// Notices when frames are sent to a peer and nothing comes back. It then pings the peer's
+// connections, and those that stay silent are given up (`checkAlive`).
 //
 // TCP doubles its pause after each retransmission. So a connection that has survived a partition of
 // 15 s stays silent for up to 10 s more, while a new one would work at once. The regular pings
@@ -10,8 +11,9 @@ import type { NodeId } from '../port.ts'
 import type { Pauses } from './pauses.ts'
 
 /**
- * Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled
- * counts only once, so the peer is not blamed.
+ * Silence is counted in ticks, ten to a timeout. The ping is sent at the tick `checkBegins`, and
+ * has to be answered by `checkEnds`. A tick that is late because this node stalled counts only
+ * once, so the peer is not blamed.
  */
 const TICKS = { checkBegins: 2, checkEnds: 9, perTimeout: 10 }
 
@@ -21,8 +23,8 @@ const TICKS = { checkBegins: 2, checkEnds: 9, perTimeout: 10 }
  */
 const REPLACED_MS = 100
 
-// Negative values in `#ticks` are marks, which last until the next tick. Deleting the entry for
-// each frame would make the map rehash all the time.
+// Instead of a count, `#ticks` may hold one of these two negative states, until the next tick
+// removes the entry. Deleting the entry for each frame would make the map rehash all the time.
 /** Nothing is awaited from the peer. */
 const HEARD = -1
 /** The peer has sent a frame, which this node may answer. */
@@ -89,8 +91,8 @@ export class Silence {
   }
 
   /**
-   * The peer may have given up its older connections during a partition. This node would keep
-   * writing to them.
+   * Checks the older connections to a peer when a new one opens. The peer may have given them up
+   * during a partition, and this node would keep writing to them.
    */
   #opened(connection: Connection): void {
     const peer = connection.remotePeer.toString()
@@ -117,8 +119,8 @@ export class Silence {
   }
 
   /**
-   * A connection that is closing takes no pings, and may still have bytes to deliver. A stalled one
-   * has a ping in flight.
+   * The peer's connections that can be checked. One that is closing takes no pings, and may still
+   * have bytes to deliver. A stalled one has a ping in flight.
    */
   #connectionsTo(peer: NodeId): Connection[] {
     return this.#host

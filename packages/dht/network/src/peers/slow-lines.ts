@@ -1,8 +1,9 @@
 // Tells a slow line from a silent peer, so that requests wait for it instead of failing over.
 //
-// A line is slow while bytes keep arriving on it, and complete no frame. Only the receiver sees
-// that, because the sender's system takes megabytes at once. So the receiver answers with an empty
-// frame, a receipt, and both nodes extend the timeouts of their RPCs to each other.
+// A line is the network path to a peer. It is slow while bytes keep arriving without completing a
+// frame. Only the receiver sees that, because the sender's kernel buffers megabytes at once. So the
+// receiver answers with an empty frame, a receipt, and both nodes extend the timeouts of their RPCs
+// to each other.
 import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p } from '@libp2p/interface'
 import { onBytesOf } from '../libp2p/heartbeats.ts'
@@ -19,8 +20,8 @@ const PAUSE_MS = 1_000
 
 /**
  * A full line loses packets, and nothing arrives until TCP has sent them again, which can take two
- * seconds. So a line is reported as slow this many times more, at intervals below the timeout of an
- * RPC.
+ * seconds. So each report of a slow line is repeated this many times, at intervals below the
+ * timeout of an RPC.
  */
 const REPEAT = { times: 2, ms: 750 }
 

@@ -89,15 +89,17 @@ export class Bridges {
   // ── this node as a bridge ──
 
   /**
-   * The connection to which this node relays for a peer. Undefined if it is no bridge, or cannot
-   * reach that node directly.
+   * The connection on which this node relays the traffic of `asker`. It leads to the node `id`,
+   * which is dialled if necessary. Undefined if this node is not a bridge, or cannot reach that
+   * node directly.
    */
   async connectionTo(id: NodeId, asker: Connection): Promise<Connection | undefined> {
     if (!mayHaveBoth(this.#host.getMultiaddrs().map(String))) return undefined
     const peer = peerIdFromString(id)
     const direct = (): Connection | undefined =>
       this.#host.getConnections(peer).find(isOpenAndDirect)
-    // The asker could dial a node with both versions itself, so that node is probably down.
+    // A node with both IP versions is not dialled. The asker could have dialled it itself, so it is
+    // probably down.
     if (direct() !== undefined || familiesOf(await this.#storedAddresses(peer)).size === 2)
       return direct()
     const release = this.#dials.tryTake(holdersOf(asker))
@@ -108,6 +110,10 @@ export class Bridges {
 
   // ── dialling through bridges ──
 
+  /**
+   * Dials a peer id, an address or a list of addresses as usual. If that fails for lack of an IP
+   * version, it tries bridges.
+   */
   readonly #dialOrBridge: Dial = async (target, options) => {
     try {
       return await this.#dial(target, options)
@@ -162,8 +168,9 @@ export class Bridges {
   }
 
   /**
-   * Bridges are tried in random order, so that they share the work. Peers outside the roster come
-   * last: they may be bridges.
+   * The relay addresses at which to dial a peer. Bridges are tried in random order, so that they
+   * share the work. Relays outside the roster come last: their addresses are unknown, so they may
+   * or may not be bridges.
    */
   #routesTo(peer: PeerId): Multiaddr[] {
     const hidden = [...this.#relays].filter((relay) => this.#addressesAt(relay) === undefined)
@@ -175,8 +182,8 @@ export class Bridges {
   }
 
   /**
-   * Remembers a dial that failed because this machine has the other IP version only, and not
-   * because the peer is down.
+   * Remembers a failed dial for `cutOffFrom`, if it failed because this machine lacks the peer's IP
+   * version, and not because the peer is down.
    */
   #noteFailure(missing: IpFamily, addresses: readonly Multiaddr[], failure: unknown): void {
     if (familiesOf(addresses).size > 1 || this.#bridges().length > 0) return

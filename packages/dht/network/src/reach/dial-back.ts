@@ -4,8 +4,8 @@
 //     node ◄── { at, isOpen } ── peer    `also` adds the peer's own public addresses, because it
 //                                        advertises only those that are proved
 //
-// With `isWebSocket` it dials a WebSocket. Behind a proxy it sees the proxy's address, so the test
-// fails and the node takes relays.
+// With `isWebSocket`, the peer dials a WebSocket. A peer behind a proxy sees only the proxy's
+// address, so the test fails and the node uses relays.
 //
 // A peer dials only the requester's own address, and only once at a time per node, so it cannot be
 // aimed at a third machine. The dial ends as soon as the other end has proved its peer id. That
@@ -27,6 +27,7 @@ import { certainFarEndOf } from './names.ts'
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
+/** How long the dial is still expected after the peer's answer has arrived. */
 const OVERTAKEN_MS = 200
 /** The limit on concurrent dials. */
 const MAX_DIALS = 16
@@ -102,7 +103,8 @@ export class DialBack {
     { port, isWebSocket }: DialBackRequest
   ): Promise<DialledBack | undefined> {
     const peer = connection.remotePeer.toString()
-    // A name is not looked up again, because its owner could then point it at any host.
+    // Only an IP address is dialled. A DNS name is not looked up again, because whoever controls it
+    // could then point it at any host.
     const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(connection.remoteAddr.toString())?.[0]
     const isServed = host !== undefined && connection.direct && !this.#dialling.has(peer)
     const release = isServed ? this.#shares.tryTake(holdersOf(connection)) : undefined
@@ -130,8 +132,9 @@ export class DialBack {
 }
 
 /**
- * A connection that was dialled by name, and leads to the requested port, is the proof itself. A
- * network's first node may have no others.
+ * The answer to a request that needs no dial, or else undefined. If this node has dialled the
+ * requester by its DNS name, at the requested port, that connection already proves that the port is
+ * open. The first node of a network may have only such connections.
  */
 function provedBy(
   connection: Connection,

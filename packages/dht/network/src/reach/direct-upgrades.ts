@@ -36,18 +36,25 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
   const hasDirect = ({ remotePeer }: Connection): boolean =>
     host.getConnections(remotePeer).some(isOpenAndDirect)
 
+  /**
+   * Tries to get a direct connection beside a relayed one: by a dial, and then by hole punching.
+   */
   async function tryDirect(relayed: Connection, { listenAddrs }: IdentifyInfo): Promise<void> {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
       const waitMs = addresses.every(isPrivate) ? LAN_MS : DIAL_MS
       if (await Promise.race([dial(host, addresses), pause(waitMs, false, { ref: false })])) return
-      // The dialler begins the punch, because it is the first to finish the meeting.
+      // The dialler begins the punch, because it is the first to finish the cluster handshake.
       if (relayed.direction === 'outbound' && (await punch.through(relayed))) return
       await pause(RETRY_MS, undefined, { ref: false })
       if (relayed.status !== 'open' || hasDirect(relayed)) return
     }
   }
 
+  /**
+   * Moves Halley's frames to the direct connection, and closes the relayed one when it carries no
+   * data.
+   */
   function replace(relayed: Connection): void {
     if (relayed.status !== 'open' || !hasDirect(relayed)) return
     links.leave(relayed)

@@ -1,5 +1,7 @@
-// Connections for swarms alone: Noise and yamux on a UDX stream, without the libp2p host. So a peer
-// that was met through Mainline gets channels, but neither joins this node's network nor sees it.
+// Direct connections to the peers of a swarm that were found through BitTorrent's Mainline DHT
+// (packages/dht/mainline/src/meetings). Such a connection is Noise and yamux on a UDX stream, which
+// is a reliable stream over UDP. The libp2p host does not know of it. So the peer gets channels
+// (../libp2p/channels.ts), but neither joins this node's network nor sees it.
 import { isIP } from 'node:net'
 import { every } from '@halley/clock'
 import type { MessageStream, Stream } from '@libp2p/interface'
@@ -18,6 +20,7 @@ import { UdxConnection } from './udx-connection.ts'
 
 export { UdpSocket }
 
+/** The connection to set up, and the listener for its channels. */
 interface Wanted extends ChannelListener {
   readonly direction: 'inbound' | 'outbound'
   /** The ids of the UDX streams at both ends. */
@@ -35,13 +38,18 @@ export type SecureStream = (wanted: Wanted) => Promise<DirectConnection>
 const HANDSHAKE_MS = 10_000
 const CLOSE_MS = 1_000
 /**
- * Seconds without a byte from the peer. They are counted in ticks, so a pause of this process is no
+ * After this many seconds without a byte from the peer, the connection is pinged, counts as silent,
+ * and is aborted. The seconds are counted in ticks, so a pause of this process does not count as
  * silence.
  */
 const QUIET = { ping: 4, silent: 10, dead: 55 }
 /** Seconds for which a connection stays after its last channel, in case another follows. */
 const LINGER = 10
 
+/**
+ * Returns a function that, for a UDP socket, returns the function that sets up connections on it.
+ * They use the host's key.
+ */
 export function directConnections(host: NodeLibp2p): (socket: UdpSocket) => SecureStream {
   const { components } = host as unknown as { components: Components }
   const noise = encrypter(withParts(components, { privateKey: signingOnce(components.privateKey) }))
@@ -79,7 +87,9 @@ export class DirectConnection {
   readonly #raw: MessageStream
   readonly #muxer: Muxer
   readonly #onChange: () => void
+  /** Seconds since the last byte arrived. */
   #quiet = 0
+  /** Seconds since the last channel ended. */
   #unused = 0
 
   constructor(

@@ -35,8 +35,8 @@ export interface PunchOffer {
   readonly id: number
   readonly at: readonly Endpoint[]
   /**
-   * Always sent. Without it, the previous release would not resume the stream
-   * (resumable-stream.ts).
+   * Always sent. Without it, a node of the previous release would not resume the stream after an
+   * outage (resumable-stream.ts).
    */
   readonly resumes?: true
 }

@@ -4,6 +4,8 @@
 // This file decides when a connection is checked (libp2p/heartbeats.ts), and how long it may be
 // silent. If it is dead, this node redials the peer at once, and tells it to close the old
 // connection too. If it is only stalled (libp2p/stalls.ts), the peer is told to stall it as well.
+// Both messages are called a "notice", which is a stream of MOVED_PROTOCOL on the new connection:
+// empty for the first, and with the byte KEPT for the second.
 import { every, steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
@@ -18,7 +20,7 @@ import { isViaRelay } from './relayed-transport.ts'
 
 /** How often this machine's addresses are checked for a change. */
 const POLL_MS = 2_000
-/** How often the `vital` connections are pinged. */
+/** How often the vital connections are pinged, which are those to this node's relays. */
 const VITAL_MS = 5_000
 /**
  * The ping timeouts of a connection whose route has changed. GONE_MS applies if this machine has
@@ -79,6 +81,10 @@ export class Moves {
     for (const end of this.#stopTimers) end()
   }
 
+  /**
+   * Compares this machine's addresses with the last ones. If they differ, all connections are
+   * checked.
+   */
   check(networks: OwnNetworks): void {
     const before = this.#networks
     if (networks.toString() === before.toString()) return
@@ -98,8 +104,8 @@ export class Moves {
   }
 
   /**
-   * Tells the peer what has become of the older connections to it. The stalled ones end if it has
-   * none of them any longer.
+   * Tells the peer what has become of the older connections to it. This node closes its stalled
+   * ones if the peer answers that it has none of them left.
    */
   async #notify(connection: Connection, speaksHalley: boolean): Promise<void> {
     let hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
@@ -111,7 +117,8 @@ export class Moves {
       hasClosed = true
     }
     const kept = speaksHalley ? stalled.filter(({ status }) => status === 'open') : []
-    // The peer would close all others, also one that has come back from a stall meanwhile.
+    // An empty notice makes the peer close all other connections. So it is not sent if one of them
+    // has come back from a stall meanwhile, and carries the program's streams.
     const isInUse = (other: Connection): boolean =>
       other !== connection && isLive(other) && carriesProgram(other)
     const mayClose = hasClosed && !this.#libp2p.getConnections(connection.remotePeer).some(isInUse)
@@ -138,7 +145,7 @@ export class Moves {
     await stream.close()
   }
 
-  /** The connections through a silent relay are silent too. */
+  /** Stalls or closes the connections through a relay whose own connections are all stalled. */
   #giveUpRelayed({ remotePeer: relay }: Connection): void {
     if (!this.#libp2p.getConnections(relay).every(isStalled)) return
     for (const relayed of this.#libp2p.getConnections()) {
@@ -161,8 +168,9 @@ export class Moves {
   }
 
   /**
-   * A connection that keeps its route, as when only a container has ended, is not hurried: an
-   * upload on a slow line hears nothing for seconds.
+   * Pings a connection after this machine's addresses have changed. If its route has changed, it
+   * gets only `hurriedMs`. If not, as when only a container's interface has gone, it gets the usual
+   * time, because an upload on a slow line hears nothing for seconds.
    */
   async #checkAfterMove(connection: Connection, hurriedMs: number): Promise<void> {
     const change = await this.#routeChangeOf(connection)
@@ -175,9 +183,13 @@ export class Moves {
   }
 
   /**
-   * A machine that is offline may get its address back. One that has moved sends from another
-   * address, and has no use for the connection. It has also moved if it has a new address but no
-   * route, as in a network that lacks the connection's version of IP.
+   * How the route of a connection has changed since it was opened:
+   *
+   *   none      This machine sends from the same address and interface.
+   *   offline   There is no route. The machine may get its address back, so the connection may
+   *             recover.
+   *   moved     The machine sends from another address, so the connection is useless. Or it has a
+   *             new address but no route, as in a network that lacks the connection's IP version.
    */
   async #routeChangeOf(connection: Connection): Promise<'none' | 'offline' | 'moved'> {
     const start = this.#starts.get(connection)

@@ -14,7 +14,8 @@ type NameEvents = Pick<NetworkEvents, 'onNameFailed'>
 
 const NAME = /^\/dns([46]?)\/([^/]+)/
 /**
- * A peer is admitted only after the lookup, which has to leave it most of a dial's five seconds.
+ * The timeout of a DNS lookup. A peer is admitted only after the lookup, so most of a dial's five
+ * seconds have to remain.
  */
 const LOOKUP_MS = 2_000
 
@@ -23,8 +24,8 @@ const farEnds = new WeakMap<object, string>()
 const unambiguous = new WeakSet<object>()
 
 /**
- * The connection's remote address. Once its peer is admitted, that has an IP address in place of a
- * name.
+ * The "far end" of a connection: its remote address. Once the peer is admitted, that has an IP
+ * address in place of a DNS name.
  */
 export function farEndOf(connection: Pick<Connection, 'remoteAddr'>): string {
   return farEnds.get(connection) ?? connection.remoteAddr.toString()

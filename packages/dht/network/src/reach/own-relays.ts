@@ -18,6 +18,7 @@ const RELAYS = 3
 /** How long a relay that has refused this node is left alone. */
 const REFUSED_MS = 60_000
 
+/** What a connected peer has said about itself, which shows whether and where it can relay. */
 type Offer = Pick<IdentifyResult, 'protocols' | 'listenAddrs'>
 
 interface RelaysParent {
@@ -130,6 +131,7 @@ export class OwnRelays {
     return address && { relay, family, address: behindRelay(withPeerId(address, remotePeer)) }
   }
 
+  /** Asks the peer to relay for this node. If it agrees, the routes are advertised. */
   async #take(connection: Connection, routes: readonly Route[]): Promise<void> {
     const isClient = await becomeClient(connection)
     if (isClient === false) this.#refusedAt.set(connection.remotePeer.toString(), steadyMs())
@@ -147,8 +149,8 @@ export class OwnRelays {
 }
 
 /**
- * Undefined if the peer has not answered. If it is merely busy, it is asked again at the next
- * check.
+ * Asks a peer to relay for this node, and resolves to whether it agrees. Undefined if it has not
+ * answered. It may merely be busy, and is asked again at the next check.
  */
 async function becomeClient(connection: Connection): Promise<boolean | undefined> {
   try {

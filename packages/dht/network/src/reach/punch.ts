@@ -77,8 +77,8 @@ export class Punch {
   }
 
   /**
-   * Asks for this node's public address while the two ends of a new relayed connection meet, which
-   * saves its first punch a round trip.
+   * Asks for this node's public address during the cluster handshake of a new relayed connection.
+   * That saves the first punch a round trip.
    */
   async prepare(relayed: Connection): Promise<void> {
     if (relayed.limits !== undefined || this.#observers().length === 0) return
@@ -114,8 +114,9 @@ export class Punch {
   }
 
   /**
-   * A node that listens only on loopback, or not at all, punches too. But it opens no socket for a
-   * connection within its machine.
+   * The UDP socket for a punch, or undefined if there is none. A node that listens only on
+   * loopback, or not at all, punches too. But it opens no socket for a connection within its
+   * machine.
    */
   async #socketFor(connection: Connection): Promise<UdpSocket | undefined> {
     if (this.#listenIps.length === 0 && isLoopbackIp(ipOf(farEndOf(connection)))) return undefined
@@ -127,7 +128,11 @@ export class Punch {
     return this.#socket
   }
 
-  /** @param isInitiator whether this node began */
+  /**
+   * Runs the exchange at the top of this file. Resolves to whether there is a direct connection
+   * now.
+   * @param isInitiator whether this node is A
+   */
   async #punch(
     socket: UdpSocket,
     stream: Stream,

@@ -12,8 +12,9 @@
 //   4. A test needs a connection in its version. So a node that listens in a version in which it
 //      has no peer dials one.
 //
-// Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and
-// when the machine moves to another network.
+// Below, "open" means reachable, and "closed" unreachable. An address is "proved" once a peer has
+// dialled this node there. The test is repeated periodically, and when the machine moves to another
+// network.
 
 import { defined } from '@halley/basics'
 import { every, onDemand, steadyMs } from '@halley/clock'
@@ -92,12 +93,15 @@ interface Surroundings {
   readonly isVisitor: () => boolean
 }
 
+/**
+ * The peers whose dial-backs count (see `#eligible`), and where all peers that can dial back are.
+ */
 interface Eligible {
   /** Has no entry for an IP version without peers. */
   readonly peers: ReadonlyMap<IpFamily, readonly Connection[]>
   /** Whether all are on this machine. */
   readonly areLocal: boolean
-  /** Whether any has the IP address of another machine, and of another network. */
+  /** Whether any is on another machine, and whether any is in another network. */
   readonly spanMachines: boolean
   readonly spanNetworks: boolean
 }
@@ -145,8 +149,12 @@ export class Reachability {
   #epoch = 0
   #isAsking = false
   #isDialling = false
+  /** The advertised addresses that the peers were last told, as one text. */
   #pushed: string | undefined
-  /** When each peer last gave no result, and when it was last dialled by rule 4. */
+  /**
+   * When each peer last failed to answer a request to dial back, and when it was last dialled by
+   * rule 4.
+   */
   #busyAt = new WeakMap<Connection, number>()
   #dialledAt = new WeakMap<Connection, number>()
   readonly #retry = onDemand(RETRY_MS, () => this.#check())
@@ -182,13 +190,14 @@ export class Reachability {
     return this.#believed(this.#verdict())
   }
 
+  /** Turns "unreachable" into "unknown" if the operator has announced an address. */
   #believed(verdict: boolean | undefined): boolean | undefined {
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
   /**
-   * Undefined while it is not known. `#request` is undefined if this node has no port that peers
-   * could dial back.
+   * Whether the tests show that others can dial this node, in any IP version. Undefined while that
+   * is not known. `#request` is undefined if this node has no port that peers could dial back.
    */
   #verdict(): boolean | undefined {
     if (this.#request('IPv4') !== undefined) {
@@ -238,8 +247,9 @@ export class Reachability {
   }
 
   /**
-   * A home that is open in one version needs no relay for a version in which it does not listen: a
-   * bridge looks it up and dials it (bridges.ts). No lookup finds a visiting node.
+   * The IP versions in which this node needs relays. A home that is open in one version needs no
+   * relay for a version in which it does not listen: a bridge looks it up and dials it
+   * (bridges.ts). A visiting node does need one, because no lookup finds it.
    */
   #needingRelays(): readonly IpFamily[] {
     if (this.#announced.length > 0) return []
@@ -384,8 +394,8 @@ export class Reachability {
   }
 
   /**
-   * If the address is this machine's own, no router is in the way, so the node's other ports there
-   * count too.
+   * The addresses to advertise after a dial-back has succeeded at `at`. If that IP address is this
+   * machine's own, no router is in the way, so the node's other ports there count too.
    */
   #provedBy(at: string): string[] {
     const ip = ipOf(at) ?? ''
@@ -465,6 +475,10 @@ export class Reachability {
     this.#check()
   }
 
+  /**
+   * Asks for dial-backs and seeks relays as needed. It runs again soon unless the node is known to
+   * be open.
+   */
   #check(): void {
     void this.#askPeers()
     this.#act()
@@ -598,11 +612,15 @@ export class Reachability {
     return this.#peersIn(family).flatMap((one) => this.#resultOf(one, family) ?? [])
   }
 
+  /**
+   * The peers to ask for a dial-back now: as many as it takes to have enough fresh results. If none
+   * is needed, one is still asked as long as this node has not learned its public address.
+   */
   #toAsk(family: IpFamily): Connection[] {
     const results = this.#resultsIn(family).filter(isFresh)
     const wanted = verdictOf(results) !== false && this.#eligible.areLocal ? 1 : PEERS
-    // A node that others can dial, directly or at a relay, can wait. A thousand laptops would
-    // otherwise ask a busy server every few seconds.
+    // If others can dial this node, directly or at a relay, a peer that has not answered is left
+    // alone for CLOSED_MS. A thousand laptops would otherwise ask a busy server every few seconds.
     const hasAddress =
       verdictOf(results) === true && (this.#proved.has(family) || !this.#hasPublicPeer(family))
     const pauseMs = this.#relays.ids.length > 0 || hasAddress ? CLOSED_MS : 0
@@ -651,7 +669,10 @@ export class Reachability {
     return this.#direct
   }
 
-  /** Empty if the operator has announced addresses, which take their place. */
+  /**
+   * The IP addresses and ports on which this node listens. Empty if the operator has announced
+   * addresses, which take their place.
+   */
   get #listening(): readonly string[] {
     this.#cachedListening ??= (this.#announced.length > 0 ? [] : this.#surroundings.listening())
       .map((address) => address.decapsulateCode(CODE_P2P).toString())
@@ -668,8 +689,9 @@ export class Reachability {
   }
 
   /**
-   * Where peers are asked to dial this node: at a port of this IP version, or else at any, which
-   * then fails. TCP is preferred, because every node can dial it.
+   * The port at which peers of this IP version are asked to dial this node. If it listens at none
+   * in that version, any other port is named, and the test then fails. TCP is preferred, because
+   * every node can dial it.
    */
   #request(family: IpFamily): DialBackRequest | undefined {
     if (this.#forwarded !== undefined && family === 'IPv4') return this.#forwarded

@@ -142,7 +142,10 @@ export class Relay {
     }
   }
 
-  /** Resolves when `from` is closed. */
+  /**
+   * Copies one direction of a relayed connection, and pauses `from` while `to` is full or the
+   * bandwidth is used up. Resolves when `from` is closed.
+   */
   #forward(from: Stream, to: Stream): Promise<void> {
     const end = (error?: unknown): void => {
       if (error === undefined) to.close().catch((failure: Error) => to.abort(failure))
@@ -235,8 +238,8 @@ async function handOver(
 }
 
 /**
- * These bytes are not throttled, and so have a limit. Returns a function that stops passing them
- * on.
+ * Passes on the bytes that a dialler sends before the relay's answer. They are not throttled, and
+ * so are limited to EARLY_BYTES. Returns a function that stops passing them on.
  */
 function passEarlyBytes(from: Stream, to: Stream): () => void {
   let bytes = 0
@@ -268,7 +271,8 @@ export class BandwidthLimit {
 
   /**
    * Creates a `spend` function for one of several senders. A sender that stays within its equal
-   * share does not wait for the overdraft of others.
+   * share does not wait for the overdraft of others. To measure that, its bytes are multiplied by
+   * the number of senders, and charged to a bucket of its own.
    */
   pacer(): (bytes: number, senders: number, nowMs: number) => number {
     const own = new BandwidthLimit(this.#bytesPerSecond)

@@ -63,10 +63,10 @@ export function mustBeDirect(options: DialOptions = {}): boolean {
 }
 
 /**
- * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of
- * them is direct, as the private addresses of a peer behind NAT are. A dial that names no relay may
- * know a route that the peer does not advertise, so it gets the relayed connection only if it
- * fails.
+ * Lets a dial of a peer's addresses reuse a relayed connection. libp2p would open another
+ * connection if any of the addresses is direct, as the private ones of a peer behind NAT are. A
+ * dial that names no relay may know a route that the peer does not advertise, so it gets the
+ * relayed connection only if it fails.
  */
 export function reusingRelayed(
   host: Pick<Libp2p, 'getConnections'>,

@@ -1,9 +1,11 @@
-// A UDX stream that outlasts a gap. UDX gives up after about 13 s without an acknowledgement, and
-// has no setting for that, whereas a program's stream has to survive longer (libp2p/stalls.ts).
+// A UDX stream (a reliable stream over UDP, used after hole punching) that survives a "gap", a
+// temporary loss of the route. UDX gives up after about 13 s without an acknowledgement, and has no
+// setting for that, whereas a program's stream has to survive longer (libp2p/stalls.ts).
 //
 // So both ends keep a spare UDX stream, which sends nothing. An end whose stream has timed out
-// changes to the spare one, and the peer follows when that brings data. Each begins it with the
-// number of bytes that it has received so far, and sends again what the other lacks.
+// changes to the spare one. The peer changes too when data arrives on its own spare stream. On the
+// new stream, each end first sends its "count", the number of bytes that it has received so far.
+// Then it resends what the other end lacks.
 import { EventEmitter } from 'node:events'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { Endpoint } from './messages.ts'
@@ -18,6 +20,7 @@ export function resumable(socket: UdpSocket, id: number, peerId: number, to: End
 
 export class ResumableStream extends EventEmitter implements ByteStream {
   readonly #connect: (turn: number) => UdxStream
+  /** The number of the current UDX stream. It is added to the stream ids at both ends. */
   #turn = 0
   #current: UdxStream
   #spare: UdxStream | undefined
@@ -27,7 +30,10 @@ export class ResumableStream extends EventEmitter implements ByteStream {
   #received = 0
   /** The stream whose acknowledgements are awaited. */
   #flushing: UdxStream | undefined
-  /** What has arrived of the peer's count, until that is complete. */
+  /**
+   * During a change of streams: the bytes of the peer's count that have arrived. Undefined at all
+   * other times.
+   */
   #count: Uint8ArrayList | undefined
   #keepAliveMs = 0
   #isEnded = false
@@ -149,6 +155,7 @@ export class ResumableStream extends EventEmitter implements ByteStream {
     this.#acknowledged = bytes
   }
 
+  /** Drops written bytes from `#unacknowledged` as the peer acknowledges them. */
   async #forgetAcknowledged(): Promise<void> {
     const stream = this.#current
     if (this.#flushing === stream) return

@@ -1,4 +1,5 @@
-// Wraps a UDX stream, a reliable stream over UDP, as a libp2p connection.
+// Wraps a UDX stream, a reliable stream over UDP, as a libp2p connection. It carries the
+// connections that hole punching opens (punch.ts, direct.ts).
 import { once } from 'node:events'
 import { steadyMs } from '@halley/clock'
 import type { AbortOptions, Logger } from '@libp2p/interface'
@@ -7,17 +8,23 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { ByteStream } from './udp-socket.ts'
 
-/** A NAT may drop an idle mapping after as little as half a minute. */
+/**
+ * The interval of keep-alive packets. A NAT may drop an idle mapping after as little as half a
+ * minute.
+ */
 const KEEP_ALIVE_MS = 10_000
-/** Joining so few bytes is cheaper than further writes. */
+/** Data below this size is copied into one write, which is cheaper than a write for each piece. */
 const COPY_BELOW = 8_192
-/** On a slow line, the parts of a message show that the peer is alive. */
+/**
+ * Packets of an incomplete message are passed on anyway if nothing was for this long. On a slow
+ * line, they show that the peer is alive.
+ */
 const SIGN_OF_LIFE_MS = 20
 
 export class UdxConnection extends AbstractMultiaddrConnection {
   /**
-   * How many more bytes the reader needs before it can use any. An event for each packet costs more
-   * than its decryption.
+   * How many more bytes the reader needs before it can use any. ../libp2p/encrypter.ts sets this.
+   * Packets are held back until then, because an event for each costs more than its decryption.
    */
   missingBytes = (): number => 0
   readonly #stream: ByteStream

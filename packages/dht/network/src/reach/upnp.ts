@@ -118,6 +118,7 @@ export class Upnp {
     this.#renewing = setTimeout(() => void this.open(), (LEASE_S / 2) * 1_000).unref()
   }
 
+  /** Gets a port forwarded for both TCP and UDP (step 3), and returns that port of the router. */
   async #forward(forwarder: Forwarder): Promise<number> {
     const first = this.#forwarded ?? this.#port
     const last = Math.min(first + PORTS - 1, 65_535)
@@ -137,7 +138,10 @@ export class Upnp {
     throw new Error(`other machines have the ports ${first} to ${last} of the router`)
   }
 
-  /** Resolves to the code of an error, if there is one. Never rejects. */
+  /**
+   * Asks the router for one mapping. Resolves to the code of an error, or to undefined if it was
+   * granted. Never rejects.
+   */
   async #ask(forwarder: Forwarder, port: number, protocol: string): Promise<string | undefined> {
     const client = new OwnNetworks().towards(forwarder.url.hostname) ?? ''
     const name = `${forwarder.url} ${client} ${protocol} ${port}`
@@ -166,8 +170,8 @@ export class Upnp {
   }
 
   /**
-   * If the router does not answer, the mapping stays on the list, and removal is retried at
-   * shutdown.
+   * Removes these mappings from the router. If the router does not answer, the mapping stays on the
+   * list, and removal is retried at shutdown.
    */
   async #remove(isUnwanted: (mapping: Mapping) => boolean): Promise<void> {
     const remove = async ([name, mapping]: [string, Mapping]): Promise<void> => {
