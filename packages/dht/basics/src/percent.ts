@@ -3,8 +3,8 @@
 const PERCENT = 0x25
 
 /**
- * Decodes until no escape is left, as a chain of proxies might. It takes one pass, because a path
- * can nest thousands of escapes.
+ * Decodes until no escape is left, as a chain of proxies might: `%252e` becomes `%2e`, and then
+ * `.`. It takes one pass, because a path can nest thousands of escapes.
  */
 export function fullyDecoded(text: string): string {
   const bytes: number[] = []

@@ -30,7 +30,8 @@ export function isNearMiss(typed: string, name: string): boolean {
 
 /**
  * Names the first option that is not `known`, and the nearest one that is. An option that is
- * undefined counts as absent. No value is quoted, because it may be a secret.
+ * undefined counts as absent. No value is quoted, because it may be a secret. `owner` is the name
+ * of the function that has the options. Returns undefined if all are known.
  */
 export function unknownOption(owner: string, options: object, known: object): string | undefined {
   if (typeof options !== 'object')
@@ -69,6 +70,7 @@ export function warnOnce(print: (line: string) => void): (warnings: readonly str
   }
 }
 
+/** The name in lower case, without separators. */
 function plain(text: string): string {
   return text
     .slice(0, NAME_CHARACTERS)

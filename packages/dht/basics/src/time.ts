@@ -44,8 +44,8 @@ export function earliest(...deadlines: readonly (Deadline | undefined)[]): Deadl
 }
 
 /**
- * The earliest deadline of these parts of a core. It is looked up in each iteration of the event
- * loop, and needs no list of deadlines.
+ * The earliest deadline of these parts of a core. This runs in each iteration of the event loop, so
+ * unlike `earliest` it needs no array of deadlines.
  */
 export function earliestOf(
   parts: readonly { deadline(): Deadline | undefined }[]

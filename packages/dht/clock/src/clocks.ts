@@ -6,7 +6,8 @@
 //   steadyMs   for intervals, such as timeouts, retries, pauses and rates. This clock never jumps
 //              and never runs backwards.
 
-// `performance` and `timeOrigin` are getters, and a request reads the clock a dozen times.
+// Cached, because `performance` and `timeOrigin` are getters, and a request reads the clock a dozen
+// times.
 const PERFORMANCE = performance
 const ORIGIN_MS = performance.timeOrigin
 

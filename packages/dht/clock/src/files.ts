@@ -7,7 +7,7 @@ import { stat } from 'node:fs/promises'
 import { getHeapStatistics } from 'node:v8'
 import { readAtMost } from './streams.ts'
 
-/** The usual limit. Those of code and values are far below it. */
+/** The default limit. The limits on code and values are far below it. */
 export const FILE_BYTES = 16 * 1024 * 1024
 
 export class FileTooLarge extends RangeError {
@@ -52,7 +52,7 @@ export function readWholeSync(path: string, maxBytes = FILE_BYTES): Buffer {
  */
 export const CONTENT_HEAP_BYTES = Math.floor(getHeapStatistics().heap_size_limit / 3)
 
-/** Follows the name of a file that needs more. */
+/** The end of the error message for a file that needs more than that. */
 export const NEEDS_HEAP =
   'does not fit into memory; give Node.js a larger heap, with NODE_OPTIONS=--max-old-space-size=MEGABYTES'
 

@@ -2,8 +2,10 @@
 // packets that it has yet to read.
 //
 // In one round of the event loop, Node.js accepts one connection (libuv/libuv#3696) and reads at
-// most 32 packets of a socket. It cannot tell how many more wait, but a round with fewer shows that
-// the queue is empty. So nothing has waited longer than the current run of full rounds.
+// most 32 packets of a socket. A round that reaches this limit is "full". Node.js cannot tell how
+// many more wait, but a round that is not full shows that the queue is empty. So nothing has waited
+// longer than the current "run" of consecutive full rounds. Servers use that bound to notice
+// overload.
 import { steadyMs } from './clocks.ts'
 import type { LoadMeter } from './load.ts'
 
@@ -15,6 +17,7 @@ const BURST = 512
 interface Run {
   /** When its first entry may have arrived. Undefined until a round is full. */
   since: number | undefined
+  /** The value of `accepted` when the run began. */
   readonly acceptedBefore: number
   inThisRound: number
 }

@@ -3,8 +3,8 @@
 //
 // The meter sets a timer, and sees how late it fires. A message that had arrived at that moment
 // would have stayed unread for as long, whether the cause is the node's own work, the program that
-// hosts it, or another process. Queues that the timer overtakes report their waits themselves
-// (`include`).
+// hosts it, or another process. Work may also wait in a queue while timers fire on time. Such a
+// queue reports its wait itself (`include`).
 import { guarded, steadyMs, untilNext } from './clocks.ts'
 
 /**
@@ -17,7 +17,7 @@ const SAMPLE_MS = { working: 100, resting: 500 }
 const LATEST_WEIGHT = 0.3
 
 /**
- * A later sample counts as this in the average, so that a long pause is forgotten about a second
+ * Samples are capped at this in the average, so that a long pause is forgotten about a second
  * after its end.
  */
 const LONGEST_SAMPLE_MS = 1_000
@@ -50,7 +50,9 @@ export class LoadMeter {
     return Math.max(this.#lastSampleMs, steadyMs() - this.#dueAt)
   }
 
-  /** The measure. */
+  /**
+   * The measure of the load: the longest wait of work, for the event loop or in an included queue.
+   */
   get waitMs(): number {
     let waitMs = Math.max(this.lagMs, this.unreadMs)
     for (const queue of this.#queues) waitMs = Math.max(waitMs, queue())
@@ -67,6 +69,7 @@ export class LoadMeter {
     return this.unreadMs > LONGEST_SAMPLE_MS ? 0 : steadyMs() - this.#resumedAt
   }
 
+  /** Records that work was refused for lack of CPU. */
   refused(): void {
     this.#refusedAt = steadyMs()
     this.#onRefusal()
@@ -137,8 +140,8 @@ export interface Metered {
 }
 
 /**
- * Undefined for a node of the test network, which has no CPU of its own, and for a proxy that
- * forwards only a node's methods.
+ * A node's meter. Undefined for a node of the test network, which has no CPU of its own, and for a
+ * proxy that forwards only a node's methods.
  */
 export function meterOf(node: object): LoadMeter | undefined {
   const { load } = node as Partial<Metered>

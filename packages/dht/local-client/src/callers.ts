@@ -16,7 +16,7 @@ export function callerOf(
   id: string,
   { address, user, proof, jwt, actAs }: WatchOptions
 ): Mutable<Caller> {
-  // An untyped program may switch the option off with `false`, like any guard.
+  // An untyped program may pass `user: false`, which means that there is no user.
   const signs = user !== undefined && (user as unknown) !== false
   if (
     Number(signs) +

@@ -157,7 +157,10 @@ export interface SignIn {
  */
 export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
 
-/** @param isDeployed the coordinator reports that the object has no budget. */
+/**
+ * The limits of an object, if they differ from the default. `isDeployed` is true if the coordinator
+ * reports that the object has no budget, as for deployed code.
+ */
 type LimitsOf = (key: Key, isDeployed?: boolean) => ObjectLimits | undefined
 
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
@@ -189,7 +192,9 @@ export let readsThrough: (client: Client) => InstanceReads
 /** Counts a call that has failed before it reached `Client.call`. */
 export let countUnsentCall: (client: Client) => void
 
-/** Gives the gateway's direct way to the driver (direct.ts). */
+/**
+ * Returns the function with which the gateway sends requests straight to the driver (direct.ts).
+ */
 export let sendThrough: (client: Client) => SendDirectly
 
 type RestoreOptions = Pick<PutOptions, 'ifAbsent' | 'ifMatch'> & { readonly dryRun?: boolean }
@@ -211,7 +216,8 @@ export class Client {
    * @param inSpace maps a key into this client's key space: always-writable (the default) or
    *   ordered
    * @param limitsOf the limits that `inspect` shows for deployed code
-   * @param checkHold throws while an undo holds the class of the key
+   * @param checkHold throws while the key's class is on hold, as while `halley undo` replaces its
+   *   instances
    */
   constructor(
     node: Asked,
@@ -279,6 +285,10 @@ export class Client {
     return toWriteResult(request.key, await this.#send(request, options))
   }
 
+  /**
+   * Adds the signed claim of the object's creator, if the options have its key or proof
+   * (owners.ts).
+   */
   #claimed<Request extends ClaimableRequest>(request: Request, options: InspectOptions): Request {
     const node = this.#node
     return withClaim(
@@ -305,6 +315,7 @@ export class Client {
       )
     const lifetime = ttl === undefined ? undefined : durationMs(ttl)
     const valueBytes = code === undefined ? PLAIN_VALUE_BYTES : this.#limits.stateBytes
+    /** Those of N, R and W that the put does not set. An existing object keeps its own for them. */
     const unnamed = (['n', 'r', 'w'] as const).filter((name) => options[name] === undefined)
     const chosen = unnamed.length < 3
     return {
@@ -431,6 +442,10 @@ export class Client {
     }
   }
 
+  /**
+   * Turns the responses of a watch into its states. After a failure, it yields the last good state
+   * with the error.
+   */
   async *#changes(
     request: GetRequest,
     caller: Caller,
@@ -451,6 +466,10 @@ export class Client {
     }
   }
 
+  /**
+   * Yields the node's response for each new state of a watched object. It signs the request again
+   * when the user's proof has expired.
+   */
   async *#cursors(
     request: GetRequest,
     caller: Caller,
@@ -534,8 +553,8 @@ export class Client {
 
   /**
    * Stores versions from an export.
-   * @param staged the token of the object's rows, if they were uploaded beforehand (the library's
-   *   backups/rows.ts)
+   * @param staged the token of the object's rows, if they were uploaded beforehand
+   *   (packages/node/backups/src/rows.ts)
    */
   async restore(
     key: string,
@@ -563,6 +582,9 @@ export class Client {
     })
   }
 
+  /**
+   * The second half of `restore`. Nothing is sent for a dry run, or if no version is left to store.
+   */
   async sendRestore(
     request: PutRequest,
     { dryRun }: RestoreOptions,
@@ -620,6 +642,7 @@ export class Client {
     return (await this.#signIn.verify(jwt)).login.user
   }
 
+  /** Sends a request, and returns its successful response. A failure is thrown as a HalleyError. */
   async #send(
     request: ClientRequest,
     options: SendOptions = {},
@@ -635,6 +658,10 @@ export class Client {
     throw this.#errorOf(request, options, response)
   }
 
+  /**
+   * Builds the caller, verifies its JWT if there is one, and sends the request. A failure is
+   * returned as a response.
+   */
   #ask(
     request: ClientRequest,
     options: SendOptions,
@@ -677,6 +704,7 @@ export class Client {
     return this.#node.request(sent, signed, waitMs, name, signal, options.onWaiting)
   }
 
+  /** Counts a failed request, and returns its error. */
   #errorOf(
     request: ClientRequest,
     { after, idempotencyKey }: SendOptions,
@@ -703,7 +731,10 @@ export class Client {
   }
 }
 
-/** The caller of a method converts what that has thrown, because it knows the method's name. */
+/**
+ * The error of a failure. What a method of an instance has thrown is not converted here: its caller
+ * does that with `methodError`, because it knows the method's name.
+ */
 function errorFor(request: ClientRequest, failure: Failure): HalleyError {
   return 'instance' in request ? errorOf(failure) : handlerError(errorOf(failure))
 }
@@ -814,8 +845,8 @@ function pinOf(pin: string | undefined): { pin?: string } {
 }
 
 /**
- * A proof says which numbers are unnamed, and a node of the previous release refuses a signed
- * request with a field that it does not know.
+ * Removes `unnamed` (see `#putRequest`) from a signed put. The user's proof says the same, and a
+ * node of the previous release refuses a signed request with a field that it does not know.
  */
 function withoutUnnamed(request: ClientRequest): ClientRequest {
   if (request.op !== 'put' || request.unnamed === undefined) return request

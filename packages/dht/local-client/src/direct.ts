@@ -1,5 +1,5 @@
-// Lets the gateway hand its usual requests straight to the node's driver. They have no options to
-// check, so they need little of client.ts.
+// Lets the gateway hand its usual requests straight to the node's driver. The usual requests are
+// plain gets and puts. They have no options to check, so they can skip most of client.ts.
 import type { GetRequest, PutRequest } from '@halley/model'
 import type { PutOptions } from './options.ts'
 import type { Success } from './results.ts'
@@ -31,13 +31,14 @@ interface Bypassed {
 
 const offered = new WeakMap<object, Bypassed & { readonly send: SendDirectly }>()
 
+/** Registers the shortcut for a node, and remembers its original methods. */
 export function offerDirectly(node: Bypassed, send: SendDirectly): void {
   offered.set(node, { get: node.get, put: node.put, set: node.set, send })
 }
 
 /**
- * Undefined unless the node is one of `createNode`, and the program has not replaced any of those
- * methods, as it may to log or guard requests.
+ * The shortcut of a node. Undefined if `createNode` has not made the node, or if the program has
+ * replaced its `get`, `put` or `set`, as it may to log or guard requests.
  */
 export function directlyTo(node: Bypassed): SendDirectly | undefined {
   const offer = offered.get(node)

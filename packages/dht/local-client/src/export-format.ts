@@ -48,8 +48,8 @@ export interface ExportedVersion {
   /** The source of the object's code. Absent for a plain value. */
   readonly code?: string
   /**
-   * The names of the handlers in `code`, and the marks in parentheses that every release of Halley
-   * imports.
+   * The names of the handlers in `code`. Entries in parentheses, such as `(deployed)`, are facts
+   * about the code, in a form that every release of Halley can import.
    */
   readonly handlers?: readonly string[]
   /** An operator's signature of the code, if it has one. */
@@ -70,7 +70,7 @@ export interface ExportedVersion {
   readonly fields?: string
 }
 
-/** The rows of an ordered object, or a part of them (rows.ts). */
+/** The rows of an ordered object, or a part of them. */
 export interface ExportedRows {
   /** The rows of this entry. */
   readonly rows?: readonly ExportedRow[] | undefined
@@ -175,7 +175,8 @@ export function exportLine({ versions, rows, ...name }: ExportedObject): Buffer 
   const shown = versions.map((version) => ({ value: null, ...besidesValue(version) }))
   const listed = rows && { rows: rows.map((row) => ({ ...besidesValue(row), value: null })) }
   const outline = { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
-  // No string has this text, because its quotes would be escaped.
+  // The outline is split at its placeholders, and each value is put in. No string in it can contain
+  // this text, because its quotes would be escaped.
   const [first = '', ...rests] = JSON.stringify(outline).split('"value":null')
   const pieces = [...versions, ...(rows ?? [])].map((holder, at) =>
     Buffer.from(`"value":${jsonOf(holder)}${rests[at]}`)
@@ -282,16 +283,20 @@ export function exportPage(
   }
 }
 
+/** A record in the form of an export. Undefined if it has no version to export. */
 export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedObject | undefined {
-  // An import makes one object of all versions, which would give a rival a say in it.
+  // Outranked versions are left out. They belong to a rival, a second object that a stranger
+  // created under the same key. An import makes one object of all versions, so the rival would
+  // become part of it.
   const siblings = exportedSiblings(withoutOutranked(record), now)
   const versions = siblings.map((sibling) => versionOf(sibling, siblings.length > 1))
   return versions.length === 0 ? undefined : { key, versions }
 }
 
 /**
- * The lineage and the history name dots, which mean nothing where the version is imported. Nor does
- * the failure of a timer. Incarnations are secret.
+ * One version in the form of an export. The fields that the parameter names are left out. `lineage`
+ * and `history` name dots (ids of writes), which mean nothing where the version is imported. Nor
+ * does the failure of a timer. The ids of incarnations are secret.
  */
 function versionOf(
   {
@@ -324,8 +329,8 @@ const ACTOR: Actor = '0000000000000001'
 
 /**
  * The versions as a record, without those that have expired.
- * @param staged the token under which the object's rows were uploaded beforehand (the library's
- *   backups/rows.ts). It travels in the field `born`.
+ * @param staged the token under which the object's rows were uploaded beforehand
+ *   (packages/node/backups/src/rows.ts). It travels in the field `born`.
  * @throws HalleyError or ModelError if a part of them is wrong
  */
 export function recordOf(
@@ -352,7 +357,7 @@ export function recordOf(
   }
 }
 
-/** Whether the version has nothing whose limits `siblingOf` leaves unchecked. */
+/** Whether the version is so simple that `siblingOf` has checked all its limits already. */
 function isPlain({ code, timers, fields, n, r, w, owner = '' }: ExportedVersion): boolean {
   const isName = owner.length <= NODE_ID_CHARACTERS && owner.isWellFormed()
   return isName && (code ?? timers ?? fields ?? n ?? r ?? w) === undefined

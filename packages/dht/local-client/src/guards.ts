@@ -15,6 +15,7 @@ import type {
 
 const warn = warnOnce((line) => console.warn(line))
 
+// Groups of option names, from which `METHODS` is put together.
 const USER = { address: true, user: true, proof: true, jwt: true, actAs: true } as const
 const RETRIES = { idempotencyKey: true, idempotencyScope: true, elapsedMs: true } as const
 const ASKED = { ...USER, ...RETRIES, requestId: true, traced: true, signal: true } as const
@@ -34,6 +35,7 @@ const CODE = { code: true, signature: true } as const
 const SET = { ...WRITE, n: true, r: true, w: true, ttl: true } as const
 const CALL = { ...ASKED, wait: true, isVisitor: true, after: true, onWaiting: true } as const
 
+/** The options that each method accepts. */
 const METHODS = {
   put: { ...SET, ...CODE, value: true, context: true } satisfies OptionNames<PutOptions>,
   set: SET satisfies OptionNames<SetOptions>,

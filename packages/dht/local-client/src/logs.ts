@@ -164,7 +164,7 @@ export class Logs {
 
   #add(key: string, entry: Pick<LogLine, 'event' | 'method' | 'text' | 'failed'>): void {
     const at = this.#now()
-    // Numbers follow the clock, so that a reader can continue after a restart of the node.
+    // Sequence numbers follow the clock, so that a reader can continue after a restart of the node.
     this.#lastSeq = Math.max(this.#lastSeq + 1, at * 1_000)
     const log = this.#byKey.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
     this.#byKey.delete(key)
@@ -212,7 +212,7 @@ function sourceOf(event: string, invocation: Invocation | undefined): Source {
 
 /**
  * Whether the failure only says that a workflow's run does not exist. That is not logged, because a
- * page may follow a run before it has started. A message to such a run is lost, though, so its
+ * web page may follow a run before it has started. A message to such a run is lost, though, so its
  * failure is logged.
  */
 function isUnknownRun({ event }: Source, failure: Failure): boolean {

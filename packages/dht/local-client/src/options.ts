@@ -1,5 +1,8 @@
 // The options and the results of requests for objects and of calls, as the library's users see
 // them.
+//
+// The options `ownerKey`, `owned` and `ownedBy` call the creator of a single object its "owner".
+// Only `OwnedEntries` and `OwnedOptions` are about owned keys.
 import type {
   ExplainedStuck,
   InspectResponse,

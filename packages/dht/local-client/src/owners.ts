@@ -1,5 +1,8 @@
-// Makes and reads the proofs of an owner's key. dht/model/src/record/ownership.ts has the format
-// for single objects, and ordered/classes/src/classes/owners.ts that for classes.
+// Makes and reads the proofs that a request comes from the creator of a single object or a class.
+// Names in the code and the options call that creator the "owner". A proof is a signature with the
+// creator's key, and a "claim" is the form in which a request carries it.
+// dht/model/src/record/ownership.ts has the format for single objects, and
+// ordered/classes/src/classes/owners.ts that for classes.
 
 import type { Millis } from '@halley/basics'
 import { wallMs } from '@halley/clock'
@@ -139,7 +142,8 @@ export function withClaim<Request extends ClaimableRequest>(
 }
 
 /**
- * The part of a request that demands an owner.
+ * The field `ownedBy` of a request, which makes it fail unless the object belongs to that public
+ * key. Empty if the option is not given.
  * @throws HalleyError or ModelError REQUEST_INVALID
  */
 export function demandOf(key: string, ownedBy: string | undefined): { ownedBy?: string } {

@@ -1,5 +1,6 @@
-// Signs requests as a user of `halley-dht/client`. The client signs with Web Crypto, which is
-// asynchronous. A node signs at once with the same key, so that its requests keep their order.
+// Signs requests as a user of `halley-dht/client`. That client signs with Web Crypto, which is
+// asynchronous. This file signs synchronously with the same key, so that a node's requests keep
+// their order.
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto'
 import type { Millis } from '@halley/basics'
 import { type Attempt, type ClientRequest, sha256 } from '@halley/model'
@@ -18,6 +19,10 @@ interface Signing {
   readonly ttl: PutOptions['ttl']
 }
 
+/**
+ * The signed proof that this request is the user's. `sub`, `iat`, `jti` and `aud` mean the same as
+ * in a JWT.
+ */
 export function proveUser(
   user: User,
   request: ClientRequest,
@@ -59,8 +64,8 @@ function privateKeyOf(user: User): KeyObject {
 }
 
 /**
- * Undefined unless the secret is the user's. It is the text of a key file, or the two halves of a
- * JWK with a dot between them.
+ * The user's private key, or undefined if the secret does not match the user's id. The secret is
+ * the text of a key file, or the two halves of a JWK with a dot between them.
  */
 function readKey(user: User): KeyObject | undefined {
   try {

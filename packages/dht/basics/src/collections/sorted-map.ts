@@ -52,8 +52,8 @@ export class SortedMap<V> {
 
   /**
    * The first `max` keys within the span, in order. Scans alternate with writes, and most scans
-   * want few keys. So a scan searches the unsorted keys (`#added`) one by one. They are sorted in
-   * only when these searches have cost as much as sorting.
+   * want few keys. So a scan searches the unsorted keys (`#added`) one by one. Those keys are
+   * merged into the sorted list only when these searches have cost as much as sorting.
    */
   keys({ after: low, before: high, reverse }: TextSpan, max = Number.POSITIVE_INFINITY): string[] {
     if (this.#sorted === undefined) [this.#sorted, this.#added] = [[], [...this.#values.keys()]]

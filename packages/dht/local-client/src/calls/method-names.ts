@@ -34,7 +34,10 @@ export function methodOf({ event, source, payload, incoming }: Invocation): stri
   return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined
 }
 
-/** The failure of an invocation, in the terms of the class that it ran. */
+/**
+ * Rewrites an invocation's failure for the author of its class. The message names the method and
+ * its arguments, and the stack omits generated code.
+ */
 export function namedFailure(failure: Failure, invocation: Invocation): Failure {
   const { event, source } = invocation
   if (classNameOf(source) === undefined || NOT_THE_HANDLERS_FAULT.has(failure.code)) return failure

@@ -62,9 +62,12 @@ function argumentError(args: readonly Value[]): unknown {
 const NOTHING = encodeValue(null)
 
 /**
- * The failure of a call on conflicting versions that its coordinator has let pass, and that may
- * have changed one: the call waits for a later reply, or the coordinator is of the previous
- * release.
+ * The CONFLICT failure of a call that has run on conflicting versions, or undefined if they do not
+ * conflict or all returned nothing.
+ *
+ * The coordinator usually refuses such a call itself. It does not if the call waits for a later
+ * reply, or if the coordinator runs the previous release. The call may then have changed a version,
+ * so the failure is marked with an unknown outcome.
  */
 export function conflictOf(key: Key, { replies, context }: GetResponse): Failure | undefined {
   if (!isConflict(replies)) return undefined
@@ -100,8 +103,8 @@ export function isOutOfTurn(
 }
 
 /**
- * An error that the class threw, with its own code and message. `details.method` distinguishes it
- * from Halley's own errors.
+ * Converts HANDLER_THREW into the error that the method threw, with its own code and message.
+ * `details.method` distinguishes it from Halley's own errors.
  */
 export function methodError(error: HalleyError, method: string): HalleyError {
   if (error.code !== 'HANDLER_THREW') return error
