@@ -1,5 +1,6 @@
-// A restic repository: a row for each file, with the upload that holds its pieces. Only its owner
-// can use it.
+// A restic repository, as a class whose instances catalog.ts calls. It has a row for each file,
+// with the upload that says where the file's pieces are (archive.ts). Only the user who has created
+// it, here called its owner, can use it.
 import { comet, Refusal } from 'halley-dht/object'
 
 /** By `TYPE/NAME`, or `config`. */
@@ -52,7 +53,7 @@ export default class Repository {
     return page.flatMap(({ key }) => this.remove(secret, key))
   }
 
-  /** See ../old-data/archive-folders.ts. */
+  /** Takes over the files of one folder of the earlier format (../old-data/archive-folders.ts). */
   adopt(secret: string, prefix: string, uploads: Record<string, string>, isLast: boolean) {
     this.create(secret)
     if (this.isAdopted) return

@@ -1,5 +1,6 @@
-// A file that is named by its hash. It has a row for each user who has stored it, and stays until
-// the last of them deletes it.
+// A file that is named by its hash, as a class whose instances catalog.ts calls. It has a row for
+// each user who has stored it, and stays until the last of them deletes it. An upload says where
+// the file's pieces are (archive.ts).
 import { comet, Refusal } from 'halley-dht/object'
 
 export default class SharedFile {
@@ -9,7 +10,10 @@ export default class SharedFile {
     return this.upload
   }
 
-  /** Returns the upload that has the file. The first one stays. */
+  /**
+   * Records that this user has stored the file. Returns the file's upload, which stays the first
+   * one.
+   */
   keep(secret: string, upload: string) {
     comet.rows.put(comet.hash(secret), true)
     this.upload ??= upload
@@ -17,8 +21,8 @@ export default class SharedFile {
   }
 
   /**
-   * Returns the uploads that are no longer needed.
-   * @param hadFolder this user had the file in a folder
+   * Ends this user's use of the file. Returns the uploads that are no longer needed.
+   * @param hadFolder this user had the file in the earlier format (../old-data/archive-folders.ts)
    */
   release(secret: string, hadFolder: boolean) {
     if (!comet.rows.get(comet.hash(secret)) && hadFolder) return []

@@ -1,5 +1,6 @@
-// A topic: a row for each message of the last 12 hours, and for each scheduled one. A timer
-// publishes those.
+// One topic of the application `topics`, as a class whose instances topics.ts calls. It has a row
+// for each message of the last 12 hours, and for each scheduled message. A timer publishes a
+// scheduled message when it is due.
 import { comet, Refusal } from 'halley-dht/object'
 
 export interface Entry {
@@ -25,8 +26,9 @@ const PAGE = { rows: 40, characters: 24_000 }
 export default class Topic {
   /** The id of the latest message. */
   last = ''
+  /** The number of scheduled messages. */
   waiting = 0
-  /** The topic has adopted all messages of its shelves. */
+  /** The topic has taken over all its messages of the earlier format (`adopt`). */
   isAdopted = false
 
   /** Returns the message's id. @param name cancels the scheduled message of that name */
@@ -65,8 +67,8 @@ export default class Topic {
   }
 
   /**
-   * See ../old-data/topic-shelves.ts. A message with a name is a scheduled one. Without a message,
-   * all have been adopted.
+   * Takes over a message of the earlier format (../old-data/topic-shelves.ts). A message with a
+   * name is a scheduled one. A call without a message says that all have been taken over.
    */
   adopt(entry?: Entry, name?: string) {
     if (this.isAdopted) return
