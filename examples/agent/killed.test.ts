@@ -74,8 +74,8 @@ test('the agent continues when leaders are killed, and refunds once', {
   }
   const liveUrl = () => [...nodes.values()][0]!.url
   const halley = async (...args: string[]) => {
-    // BUSY says that nothing was done. A client then asks again, but a command leaves that to its
-    // user.
+    // BUSY says that nothing was done. A client library retries then, but the command line leaves
+    // that to its user.
     const { code, out, err } = await until(async () => {
       const result = await captured(...args, '--node', liveUrl())
       return !result.err.endsWith('(BUSY)') && result

@@ -1,4 +1,4 @@
-// Each test runs one side of drop.ts, and plays the other side of its protocol.
+// Tests drop.ts. Each test runs one side of it, and plays the other side of its protocol.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// Tests swarm-drop.ts: the receiver needs the code, and notices a sender that leaves.
 // test/networks/nat/file-drop.ts also runs both sides between two routers.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'

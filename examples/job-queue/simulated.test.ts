@@ -72,7 +72,7 @@ test('the job of a worker that is gone goes to another, but not forever', async 
   await nodes[0]!.ordered.put('queue', { code })
   await add(nodes[0]!, 'hard')
   for (const [at, worker] of ['a', 'b', 'c', 'd', 'e'].entries()) {
-    // Each waits until the one before has lost the job.
+    // Each worker waits until the previous one has lost the job.
     const job = await take(nodes[at]!, worker, 120)
     assert.deepEqual([job?.id, job?.tries], ['hard', at + 1])
   }

@@ -17,8 +17,8 @@ const minutes = (periods: Seen[string] = []) =>
   periods.map(([first, last]) => Math.round((last - first) / MINUTE))
 
 /**
- * Asserts a single session of at least `least` minutes. Observations since the last collection are
- * not included yet.
+ * Asserts that the node was seen in a single period of at least `least` minutes. Observations since
+ * the last collection are not included yet.
  */
 function assertOne(seen: Seen, id: string, least: number): void {
   const [life = 0, ...others] = minutes(seen[id])

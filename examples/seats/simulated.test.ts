@@ -1,4 +1,4 @@
-// Tests the box office in a simulated network: a seat has one owner, whatever fails.
+// Tests the box office in a simulated network: a seat has one holder, whatever fails.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HalleyError } from 'halley-dht'

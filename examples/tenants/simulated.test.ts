@@ -1,5 +1,5 @@
-// Tests the tracker in a simulated network: an address has one owner whatever fails, and tenants
-// are kept apart.
+// Tests the issue tracker in a simulated network: an e-mail address belongs to one user whatever
+// fails, and tenants are kept apart.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'

@@ -1,5 +1,5 @@
-// Each workflow that moves money meets an outage of 30 s at each of its requests, a cancellation at
-// each of its steps, and both at once.
+// Tests the example workflows that move money. Each meets an outage of 30 s at each of its
+// requests, a cancellation at each of its steps, and both at once.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// The limits in docs/build/objects/guarding.md: what a stranger can do where no copy of an object
-// can be reached.
+// Tests the limits that docs/build/objects/guarding.md describes: what a stranger can do where no
+// copy of an object can be reached.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { PutOptions } from 'halley-dht'

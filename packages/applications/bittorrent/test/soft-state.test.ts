@@ -1,4 +1,4 @@
-// Gateways on real sockets without a quorum.
+// Tests that gateways without a quorum still offer peers and take new ones, on real sockets.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

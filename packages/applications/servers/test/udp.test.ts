@@ -1,3 +1,4 @@
+// Tests the UDP ports of the applications, on a machine with several addresses.
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

@@ -1,3 +1,4 @@
+// Tests the conversion of IP addresses between text and compact form, and their scopes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -1,3 +1,4 @@
+// Tests the encoder and the decoder of bencode, with valid and with hostile input.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,3 +1,4 @@
+// Tests the read-only client's lookups and rate limits, in a Mainline in memory (world.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compareDistance } from '@halley/membership'

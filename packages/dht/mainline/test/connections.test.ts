@@ -1,3 +1,4 @@
+// Tests how connections are dialled and accepted on the UDP paths to a topic's peers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Connections } from '../src/meetings/connections.ts'

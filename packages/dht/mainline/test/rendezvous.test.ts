@@ -1,3 +1,5 @@
+// Tests how peers behind NATs meet through a Mainline in memory (world.ts): with dead nodes, lost
+// packets, new addresses and forged entries.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,3 +1,4 @@
+// Tests the routing table: which nodes it keeps, returns and replaces.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compareDistance, sharedPrefixBits } from '@halley/membership'

@@ -1,4 +1,4 @@
-// What a node announces, where, and when it does so again.
+// Tests what a node announces under a topic, in which bucket, and when it renews that.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { pathOf, rootOf } from '../src/tree.ts'

@@ -1,4 +1,4 @@
-// Which peers a search returns, and what it reads for them.
+// Tests which peers `topics.find` returns, and which buckets it reads for them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Entry, isAuthentic, peerOf, signEntry } from '../src/entries.ts'

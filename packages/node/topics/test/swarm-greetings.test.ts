@@ -1,4 +1,5 @@
-// Who gets a socket, and how two dials become one.
+// Tests the greetings of a swarm: which peers get a socket, and how two simultaneous dials become
+// one socket.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'

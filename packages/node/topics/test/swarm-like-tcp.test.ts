@@ -1,4 +1,5 @@
-// The same programs on a swarm's socket and on a TCP socket.
+// Runs the same programs on a swarm's socket and on a TCP socket, and checks that both behave
+// alike.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { Agent, createServer as createHttpServer, get } from 'node:http'

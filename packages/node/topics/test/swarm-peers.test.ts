@@ -1,17 +1,23 @@
-// Whom a swarm dials, and when.
+// Tests which peers a swarm dials, and when (swarm/peers.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Peers, type Policy } from '../src/swarm/peers.ts'
 import { MINUTE, SECOND } from './world.ts'
 
-/** Each peer's lot is lower than that of the one before, and a pause has nearly its full length. */
+/**
+ * The peers are ordered at random by a `lot`. Here each lot is lower than the one before, and a
+ * pause has nearly its full length.
+ */
 function start(ids: string, policy: Partial<Policy> = {}) {
   let lot = 1
   const peers = new Peers(
     { self: 'm', maxPeers: 6, dial: true, accept: true, ...policy },
     () => (lot -= 1e-9)
   )
-  /** Capital letters are overdue. The others were announced at time 0. */
+  /**
+   * Reports a search that has found these peers, one letter each. Capital letters are overdue, and
+   * the others were announced at `announcedAt`.
+   */
   const find = (found: string, now = 0, announcedAt = 0) =>
     peers.found(
       'topic',

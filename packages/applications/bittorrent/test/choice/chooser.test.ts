@@ -1,4 +1,4 @@
-// The candidates that a chooser gets from an address with many peers.
+// Tests which candidates a chooser gets from an address that has many peers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { chosenSwarms } from '../../src/choice/chooser.ts'

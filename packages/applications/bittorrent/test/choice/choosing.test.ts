@@ -1,5 +1,5 @@
-// What a tracker object is told, what its answers mean, how its states are kept, and how its
-// clients wait.
+// Tests the running of a tracker object: what it is told, what its answers mean, how its states are
+// kept, and how its clients wait.
 import { FRESH_MS, MAX_WAIT_MS, OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'

@@ -186,7 +186,7 @@ test('a gateway', async (t) => {
           (await announce(hash, '192.0.2.1', port, `${more}&numwant=0`)).failure,
           undefined
         )
-      // Nor does a WebSocket lead into the swarm of the other clients.
+      // A WebSocket does not lead into the swarm of the other clients either.
       await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0 })
       const { offered, interval } = await announce(hash, '192.0.2.9', 0)
       assert.deepEqual([offered, interval], [['192.0.2.1:1'], 1])
@@ -259,7 +259,7 @@ test('a gateway', async (t) => {
 
   await t.test('hides seeds from seeds with --tracker-proximity, and not without', async () => {
     await using near = await gatewayAt(node, { trackerProximity: true })
-    // A probe goes to the announced port, so that is one of this test's own.
+    // A probe goes to the announced port, so the client announces a port that this test has opened.
     const [hash, port] = [randomBytes(20), Number(near.tracker.split(':')[1])]
     await ways[2].announce(hash, port, true)
     assert.deepEqual(

@@ -122,7 +122,8 @@ test('gateways with a tracker object', async (t) => {
           'runs: 0, probe: true'
         )
       )
-      // A probe goes to the announced port, so that is one of this test's own.
+      // A probe goes to the announced port, so the client announces a port that this test has
+      // opened.
       const port = Number(gateway.tracker.split(':')[1])
       for (const [at, way] of [...ways.entries()].reverse())
         await eventually(async () =>

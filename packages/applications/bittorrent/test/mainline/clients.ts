@@ -10,12 +10,15 @@ import { plain } from './wired.ts'
 export interface Raw {
   // biome-ignore lint/suspicious/noExplicitAny: what a test expects to find there
   ask(method: string, args?: object, more?: object): Promise<any>
-  /** The next packet that comes. */
+  /** Sends a packet, and resolves to the next packet that is no query. */
   send(packet: Uint8Array): Promise<Buffer>
   close(): void
 }
 
-/** Asks one node, and answers no questions but pings where it is told to. */
+/**
+ * A client that queries one node. It answers the node's own queries, which are pings, only if
+ * `pongs` is set.
+ */
 export async function rawClient(
   to: string,
   { pongs = true, from = '', id: chosen = undefined as Buffer | undefined } = {}
@@ -60,7 +63,7 @@ export interface ForeignNode extends EventEmitter {
   destroy(done: () => void): void
 }
 
-/** A node of bittorrent-dht on loopback, which knows no others than these. */
+/** A node of bittorrent-dht on loopback, which knows only these bootstrap nodes. */
 export async function foreignNode(bootstrap: readonly string[]): Promise<ForeignNode> {
   const node = new Client({
     bootstrap: bootstrap.length === 0 ? false : bootstrap,

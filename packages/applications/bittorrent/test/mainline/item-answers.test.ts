@@ -1,4 +1,4 @@
-// BEP 44 as a node answers it, over items in memory.
+// Tests how the Mainline node answers gets and puts of items (BEP 44), with a store in memory.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'

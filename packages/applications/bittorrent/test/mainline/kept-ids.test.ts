@@ -1,4 +1,4 @@
-// Our own ids, kept across starts.
+// Tests that the Mainline node keeps its ids across restarts.
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -7,7 +7,7 @@ const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
 export class MemorySwarms implements Swarms {
   readonly #swarms = new Map<string, Map<string, SwarmPeer>>()
-  /** What an announcement fails with, and whether peers are answered later. */
+  /** If set, announcements fail with this error. With `late`, peers are returned in a promise. */
   failing: Error | undefined
   late = false
 

@@ -1,4 +1,4 @@
-// What a node answers, without sockets.
+// Tests what the Mainline node answers to each query, without sockets.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compactOf, type Encodable, encode, PACKET_BYTES, readCompact } from '@halley/mainline'
@@ -154,7 +154,7 @@ test('an unproven address gets no more bytes than it sent, but some peers', asyn
   assert.ok(answer.bytes <= packet.length, `${answer.bytes} bytes`)
   assert.equal(answer.message.r.values.length, 1)
   assert.ok(answer.message.r.token)
-  // From then on at once, and not asked again.
+  // From then on, the address is answered at once, and is not pinged again.
   const [again, ...more] = await wired.receive(packet, '8.8.8.8')
   assert.ok(again!.bytes <= packet.length && again!.message.r.values.length === 1)
   assert.deepEqual(more, [])

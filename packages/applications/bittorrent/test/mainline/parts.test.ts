@@ -1,4 +1,4 @@
-// The small parts: ids, tokens, rates, filters.
+// Tests the small parts of the Mainline node: ids, tokens, rate limits and Bloom filters.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isIdOf, makeNodeId, OwnAddress } from '@halley/mainline'
@@ -6,7 +6,7 @@ import { filterOf } from '../../src/mainline/filters.ts'
 import { Tokens } from '../../src/mainline/tokens.ts'
 import { RateLimit } from '../../src/rates.ts'
 
-// The five of BEP 42.
+// The five test vectors of BEP 42.
 const VECTORS = [
   ['124.31.75.21', '5fbfbff10c5d6a4ec8a88e4c6ab4c28b95eee401'],
   ['21.75.31.124', '5a3ce9c14e7a08645677bbd1cfe7d8f956d53256'],
@@ -82,7 +82,7 @@ test('a filter of BEP 33 estimates as many addresses as were put into it', () =>
   let zeros = 0
   for (const byte of filter) for (let bit = 0; bit < 8; bit++) if (!(byte & (1 << bit))) zeros++
   const estimate = Math.log(zeros / 2048) / (2 * Math.log(1 - 1 / 2048))
-  // The BEP's own vector, and what it says is to be estimated from it.
+  // The test vector of BEP 33, and the estimate that the BEP gives for it.
   assert.equal(filter.toString('hex', 0, 8).toUpperCase(), 'F6C3F5EAA07FFD91')
   assert.ok(Math.abs(estimate - 1224.9308) < 0.001)
 })

@@ -1,3 +1,4 @@
+// Tests that the Mainline node sends long answers only to addresses that have proved to be real.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

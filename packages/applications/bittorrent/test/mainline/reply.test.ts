@@ -1,4 +1,4 @@
-// How large answers are, and what they leave out.
+// Tests how large the Mainline node's answers are, and what they leave out to fit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compactOf, decode, NODE_BYTES, TRANSACTION_BYTES } from '@halley/mainline'

@@ -132,7 +132,7 @@ test('a gateway that is in the table too is named once, by its distance among th
 test('a lookup asks the nearest nodes, but ends only when the nearest secure ones have answered', async () => {
   const wired = new Wired()
   const honest = range(8).map(secure)
-  // The first one has copied an id.
+  // These nodes have chosen their ids freely. The first has copied the id of an honest node.
   const chosen = [
     at('198.19.0.1', honest[0]!.id),
     ...range(8).map((number) => beside(SELF, number))

@@ -205,7 +205,7 @@ test('the rate of announcements can be configured', async () => {
   const client = await raw(address)
   const { r } = await client.ask('get_peers', { info_hash: HASH })
   const announced = () => client.ask('announce_peer', { info_hash: HASH, port: 1, token: r.token })
-  // At once, so that little time passes, in which more would be taken.
+  // All at once, so that the rate limit has little time to refill.
   const answers = await Promise.all(Array.from({ length: 60 }, announced))
   const taken = answers.filter(({ y }) => y.toString() === 'r')
   assert.ok(taken.length >= 10 && taken.length < 60, `${taken.length} of 60 were taken`)

@@ -1,4 +1,5 @@
-// A Mainline node without sockets: packets go in, and those that come out are kept.
+// A Mainline node without sockets, for tests. A test gives it packets, and the packets that it
+// sends are recorded.
 
 import type { Endpoint } from '@halley/mainline'
 import { decode, type Encodable, encode, RoutingTable } from '@halley/mainline'
@@ -67,7 +68,9 @@ export class Wired {
     })
   }
 
-  /** Gives it a packet, waits for what is answered at leisure, and returns what came out. */
+  /**
+   * Gives the node a packet, lets its promises settle, and returns the packets that it has sent.
+   */
   async receive(packet: Uint8Array, ip = '127.0.0.1', port = 5_000): Promise<Sent[]> {
     const before = this.sent.length
     this.node.receive(packet, { ip, port, family: 4 })
@@ -75,7 +78,7 @@ export class Wired {
     return this.sent.slice(before)
   }
 
-  /** The one answer to a query; pings of ours besides are left out. */
+  /** Sends a query, and returns its answer. Any pings that the node sends besides are left out. */
   async ask(
     method: string,
     args: Readonly<Record<string, Encodable>> = {},
@@ -86,7 +89,7 @@ export class Wired {
     return sent.find(({ message }) => message.t.toString() === 'aa')?.message
   }
 
-  /** Has an address prove that it is there, with an id or the usual one. */
+  /** Proves an address to the node, by answering its ping with this id. */
   async prove(ip: string, port = 5_000, id = OTHER): Promise<void> {
     const sent = await this.receive(query('get_peers', { info_hash: HASH }), ip, port)
     const ping = sent.find(({ message }) => message.q?.toString() === 'ping')
@@ -108,7 +111,7 @@ export function query(
   return encode({ a: { id: OTHER, ...args }, q: method, t: 'aa', y: 'q', ...more })
 }
 
-/** Dictionaries as objects. */
+/** A decoded value with its dictionaries as plain objects. */
 export function plain(value: unknown): unknown {
   if (value instanceof Map)
     return Object.fromEntries([...value].map(([key, item]) => [key, plain(item)]))

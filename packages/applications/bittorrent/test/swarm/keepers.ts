@@ -48,7 +48,7 @@ export async function checkCrowdedSwarm(
   const offered = await third.peers(HASH, REQUESTER, { max: 200, family, seedsFirst: true })
   assert.equal(new Set(names(offered)).size, 200)
   assert.ok(network.replicas(`bittorrent/${family}/${HASH.toString('hex')}${below}`).length > 0)
-  // Who parts is gone from all objects.
+  // A peer that leaves is gone from all objects.
   await Promise.all(
     Array.from({ length: 100 }, (_, at) => there!.announce(HASH, address(at), { event: 'stopped' }))
   )

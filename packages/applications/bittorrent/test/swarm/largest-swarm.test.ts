@@ -1,4 +1,5 @@
-// A swarm that splits twice. It takes a minute, so it has a file of its own.
+// Tests a swarm so large that its objects split twice. It takes a minute, so it has a file of its
+// own.
 import { test } from 'node:test'
 import { checkCrowdedSwarm } from './keepers.ts'
 

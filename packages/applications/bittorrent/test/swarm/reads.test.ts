@@ -1,4 +1,5 @@
-// When a keeper reads the objects of its swarms, what it asks them, and how they get deployed code.
+// Tests when a keeper (the store of swarms in objects) reads its objects, what it asks them, and
+// how they get deployed code.
 import assert from 'node:assert/strict'
 import { hash as digest } from 'node:crypto'
 import { test } from 'node:test'

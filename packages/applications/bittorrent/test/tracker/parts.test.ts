@@ -1,4 +1,5 @@
-// What the trackers are made of, without sockets.
+// Tests the parts of the trackers without sockets: connection ids, parsers, the UDP tracker and the
+// core.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'

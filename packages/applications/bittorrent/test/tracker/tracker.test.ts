@@ -160,7 +160,7 @@ test('trackers: requests are understood in all the ways in which clients write t
   const good = announcePath(hash, 7002)
   const written = percent(hash)
   const odd = [
-    // What clients say that do not know yet what they lack.
+    // What clients send as `left` if they do not know yet how much they lack.
     ...['16384', '9223372036854775807', '18446744073709551615', '-1', '', `1${'0'.repeat(40)}`].map(
       (left) => `${good}&left=${left}`
     ),
@@ -269,7 +269,7 @@ test(
       }
     )
     await (await startTracker({ swarms: new ObjectSwarms(swarms), listen: free.address })).stop()
-    // A wildcard address leaves IPv4 to who asks for it with the same port.
+    // `[::]` leaves IPv4 to a listener on an IPv4 address with the same port.
     const port = free.address.split(':')[1]
     const both = await startTracker({
       swarms: new ObjectSwarms(swarms),

@@ -1,5 +1,5 @@
-// Tests the archive in a simulated network: files survive the loss of nodes, and repositories have
-// one owner.
+// Tests the archive in a simulated network: files survive the loss of nodes, and a repository
+// belongs to one user.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'

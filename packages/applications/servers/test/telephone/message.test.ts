@@ -1,5 +1,4 @@
-// Property tests of the SIP parser. More cases: TELEPHONE_CASES=1000000 node --test
-// packages/applications/servers/test/telephone/message.test.ts
+// Property tests of the SIP parser. TELEPHONE_CASES=1000000 runs that many cases from a new seed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
