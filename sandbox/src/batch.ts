@@ -61,20 +61,24 @@ export interface BatchParts {
   readonly translations: TranslationCache
   /** A new id, under which a handler is stored if it is suspended. */
   nextChain(): number
-  /** Registers a handler that waits. */
+  /** Registers a handler that awaits a host call, and returns its outcome. */
   suspend(reply: MachineReply & { ok: true }, handler: SuspendedHandler): Waiting | Failed
+  /** Discards a suspended handler in the thread that holds it. */
   giveUp(handler: SuspendedHandler): void
 }
 
+/** One call of `Sandbox.run`. */
 export class BatchRun implements PlannedJob {
   readonly #batch: Batch
   readonly #parts: BatchParts
   readonly hash: string
   readonly limits: RunLimits
+  /** Identifies the object in the translation cache and for the choice of a thread. */
   readonly object: string
   readonly code: string
   readonly events: number
   readonly stateBytes: number
+  /** The state in CBOR after the last accepted event. */
   #state: Uint8Array | undefined
   /**
    * The state as the message `[state]`. Undefined if there is no state, or if it is not translated
@@ -107,6 +111,7 @@ export class BatchRun implements PlannedJob {
     this.#local = batch.local
   }
 
+  /** Returns undefined if the whole batch has run in this thread, and otherwise a promise. */
   run(): undefined | Promise<void> {
     const { attempts } = this.#parts
     if (attempts?.takes(this) === true)
@@ -148,6 +153,7 @@ export class BatchRun implements PlannedJob {
     this.#keepState()
   }
 
+  /** Sends the events to a worker as one job, and passes their outcomes to the caller. */
   #dispatch(first: EventRequest, following: readonly EventRequest[]): Promise<void> {
     const requests = [first, ...following]
     // A job has one channel for rows, which passes each read on to the event that asks.
@@ -170,8 +176,8 @@ export class BatchRun implements PlannedJob {
    * replies are ignored, and their events run again.
    */
   #takeAll(answer: MachineReply, requests: readonly EventRequest[], workerId: WorkerId): void {
-    // The worker was lost, and any of the events may be the cause. From now on each event gets a
-    // job of its own.
+    // If the worker was lost during a job of several events, any of them may be the cause. So from
+    // now on each event gets a job of its own.
     const isLost = !answer.ok && answer.following === undefined && LOSSES.has(answer.error.code)
     if (isLost && requests.length > 1) {
       this.#window = 1
@@ -195,9 +201,11 @@ export class BatchRun implements PlannedJob {
   }
 
   /**
-   * Handles an event that awaits a host call. Only a batch's first event may, so any later one is
-   * discarded. That ends the batch, unless the event ran on a state that the caller has rejected
-   * (`isInStep` is false): on the right state it might not wait.
+   * Handles an event that awaits a host call. Only a batch's first event may be suspended, so the
+   * handler of any later event is discarded.
+   *
+   * In both cases the batch ends. The exception is an event that ran on a state which the caller
+   * has rejected (`isInStep` is false): it runs again, and on the right state it might not wait.
    */
   #waits(
     reply: MachineReply & { ok: true },
@@ -219,10 +227,11 @@ export class BatchRun implements PlannedJob {
   }
 
   /**
-   * Gives the caller an event's outcome. If it accepts that, the event's state and `local` become
-   * those of the next.
-   * @param sized a request of the same job that has the state in its frame
-   * @returns whether the event has succeeded
+   * Gives the caller an event's outcome. If the caller accepts the outcome, the next event gets
+   * this event's state and `local`.
+   * @param sized the job's first request. Only its frame includes the state, so its size is used to
+   *   estimate the event's cost
+   * @returns whether the event has succeeded, and the caller has accepted it
    */
   #take(reply: MachineReply, request: EventRequest, sized: EventRequest): boolean {
     const work = workOf(reply.usage, sized.frame.length)
@@ -243,6 +252,10 @@ export class BatchRun implements PlannedJob {
     return true
   }
 
+  /**
+   * Passes the outcome to the caller, and moves on to the next event. Returns whether the caller
+   * accepts it.
+   */
   #give(outcome: StoredOutcome): boolean {
     this.#next = undefined
     return this.#batch.take(outcome, this.#index++)
@@ -332,6 +345,7 @@ export class BatchRun implements PlannedJob {
     return request
   }
 
+  /** Caches the translation of a changed state, for the object's next batch. */
   #keepState(): void {
     const cbor = this.#state
     const message = this.#message

@@ -71,8 +71,8 @@ export interface RunLimits extends Limits {
    */
   readonly isDeployed?: true
   /**
-   * The limits are lowered to SHORT_RUN, to find out whether the event is short. If it exceeds
-   * them, it runs again with its own.
+   * The limits are lowered to SHORT_RUN, to find out whether the event is short. If the event
+   * exceeds them, it runs again with the code's full limits (pool/lanes.ts).
    */
   readonly isShort?: true
 }
@@ -239,22 +239,22 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
 }
 
 /**
- * An event of a workflow may replay many entries of a journal, each of which has fitted the limits
- * by itself.
+ * Limits for the replay of a workflow's journal. One event may replay many entries. Each entry
+ * stayed within the limits when it first ran, but together they may not.
  */
 export const REPLAY = {
   /**
-   * An event's part of the replay is a slice. It begins no further entry after this many steps or
-   * instructions, or this many bytes of new heap.
+   * The entries that one event replays are called a slice. The event begins no further entry after
+   * this many steps or instructions, or this many bytes of new heap.
    */
   sliceSteps: 30_000_000,
   sliceBytes: 4_000_000,
   /**
-   * What replayed entries get besides the limits: `share` of each limit, plus `constant` in the
-   * limit's unit. The share is needed because garbage is collected when the heap has grown by half,
-   * so at other moments than in the first run. The constant covers the earlier entries of the
-   * slice. The stack gets extra bytes because the event may have reached the workflow's function
-   * through more calls.
+   * A replayed entry gets higher limits: each is raised by `share` of itself, plus `constant` in
+   * the limit's unit. The share is needed because a replay collects garbage at other moments than
+   * the first run did: whenever the heap has grown by half. The constant covers the earlier entries
+   * of the slice. The stack gets `stackBytes` more, because the event may have reached the
+   * workflow's function through more calls.
    */
   share: 0.5,
   constant: 32_000_000,
@@ -271,9 +271,9 @@ export const ROW_LIMITS = {
   /** Bytes of a value, in CBOR. */
   rowBytes: 65_536,
   /**
-   * Calls of one handler, also those that fail or find nothing. Each may wait for the caller's
-   * thread, which steps do not measure. A handler can still get each row and connection that it may
-   * read.
+   * Calls of one handler, including those that fail or find nothing. Each call may wait for the
+   * caller's thread, and steps do not measure that wait. The number is high enough to read every
+   * row and connection that the other limits allow, one at a time.
    */
   calls: 40_000,
   /** Puts and deletes of one handler. */
@@ -288,19 +288,25 @@ export const ROW_LIMITS = {
   inputSteps: 10_000
 } as const
 
-/** The linear memories of machines, in bytes (machine/machines.ts). */
+/**
+ * The sizes of the interpreters' WebAssembly memories, in bytes. A thread has a small interpreter,
+ * and creates a large one on demand (machine/machines.ts).
+ */
 export const HEAPS = {
   /** Static data, 5 MiB of C stack (of which little may be used), and the heap. */
   small: 16 * 2 ** 20,
   /** The part of the small heap that is free for an event. */
   smallRoom: 9_000_000,
-  /** What the small heap can hold of a module besides, at the default limits for events. */
+  /** The part of the small heap that is left for a module, at the default limits for events. */
   smallModule: 4_262_144,
   /** The highest state limit, 1 MiB, allows a million empty objects, which take 92 MB. */
   large: 512 * 2 ** 20,
   /** A large machine is discarded once it has used more than this. */
   retained: 64 * 2 ** 20,
-  /** A larger state gets no cached image, because it would evict hundreds of others. */
+  /**
+   * A state that takes more heap than this gets no cached image, because it would evict hundreds of
+   * others.
+   */
   imaged: 2_000_000
 } as const
 
@@ -328,7 +334,10 @@ export const ATTEMPT = {
   frameBytes: 8_192,
   /** The size of each of the two image caches: code, and code with state. */
   imageBytes: 8_388_608,
-  /** Steps per attempt that are not charged to the token bucket: 40 µs. */
+  /**
+   * A token bucket of steps limits the time of all attempts together. This many steps of each
+   * attempt are not charged to it: 40 µs.
+   */
   freeSteps: 10_000,
   /**
    * The bucket's refill rate, shared by all attempts: 50 µs per millisecond, or 5 % of the thread.
@@ -371,6 +380,7 @@ export const DEPLOYED_ATTEMPT = {
   frameBytes: 131_072
 } as const
 
+/** Limits for a batch: several events of one object that run in turn (batch.ts). */
 export const BATCH = {
   /**
    * A batch ends once its events have taken this many steps, about 10 ms, so that other objects get
@@ -412,12 +422,15 @@ export const LONG_RUNS = {
    * gets a third of a core.
    */
   niceness: 3,
-  /** Jobs that may wait in all, and of one group. Further ones fail with BUSY. */
+  /**
+   * The most jobs that may wait in total, and from one group, such as one class called from one
+   * address. Further ones fail with BUSY.
+   */
   queued: 1_024,
   queuedPerGroup: 256,
   /**
-   * A job that has waited this long fails with BUSY. With a run of two seconds, that fits into the
-   * eight that a request has.
+   * A job that has waited this long fails with BUSY. This wait and a run of two seconds fit into
+   * the eight seconds that a request has.
    */
   queuedMs: 5_000,
   /**
@@ -425,7 +438,7 @@ export const LONG_RUNS = {
    * handler then.
    */
   idleMs: 90_000,
-  /** Objects whose last run is remembered to have been long. */
+  /** For this many objects, the sandbox remembers whether their last run was long. */
   remembered: 4_096
 } as const
 
@@ -450,6 +463,7 @@ export const CACHES = {
   highestAddress: 200 * 2 ** 20
 } as const
 
+/** Limits of the sandbox as a whole: its queue, its caches and its suspended handlers. */
 export const SANDBOX_LIMITS = {
   /**
    * The queue's length; further invocations fail with BUSY. 10,000 of the smallest take about 0.1 s

@@ -25,11 +25,15 @@ export class OpenChains<T> {
     this.#expired = expired
   }
 
+  /** A chain's name is the `chain` of its `Waiting` outcome. */
   get(name: string): Open<T> | undefined {
     return this.#chains.get(name)
   }
 
-  /** Adds to a chain's pending calls. */
+  /**
+   * Adds to a chain's pending calls. The first call registers the chain, and starts its expiry
+   * timer.
+   */
   waits(name: string, begun: T, calls: readonly Call[]): void {
     let open = this.#chains.get(name)
     if (open === undefined) {

@@ -4,7 +4,8 @@
 // The result's `frame` is one buffer of encoded arrays, called messages. Each but the third has its
 // length in front, in 4 bytes (machine/frame.ts):
 //   [state] · [local, reply, actions, data of comet.answer] · [copy…]
-// The frame is undefined if no handler ran and nothing changed.
+// A copy is the data of an action, as it was when the handler passed it (`Copies` below). The frame
+// is undefined if no handler ran and nothing changed.
 
 import type { Mutable } from '@halley/basics'
 import { decodeValue, ModelError, WARNING_PREFIX } from '@halley/model'
@@ -39,10 +40,12 @@ import {
 
 type Asked = Invocation & Pick<Batch, 'boxesKeys'>
 
+/** The reply for a handler that has not failed. */
 type Done = MachineReply & { ok: true }
 
 /**
- * Writes the last rows of a finished handler. Returns the failure, if the caller's `Rows` threw.
+ * Passes a finished handler's remaining row writes to the caller's `Rows`. Writes are buffered, so
+ * those after the handler's last read arrive with its reply. Returns a failure if `Rows` threw.
  */
 export function lastRows(reply: Done, { rows }: MachineRequest): Failed | undefined {
   const answer = reply.rows && rows?.(reply.rows)
@@ -50,7 +53,10 @@ export function lastRows(reply: Done, { rows }: MachineRequest): Failed | undefi
   return { ok: false, error: { code: 'SANDBOX_FAULT', message: answer.fault }, usage: reply.usage }
 }
 
-/** The outcome of a handler that has failed or finished. Writes the last rows of a finished one. */
+/**
+ * The outcome of a handler that has failed or finished. For a finished handler, it first applies
+ * the remaining row writes.
+ */
 export function outcomeOf(
   reply: MachineReply,
   invocation: Invocation,
@@ -135,8 +141,8 @@ function scalarReplyIn(
   { stateBytes }: Limits
 ): Value | undefined | typeof NOT_SCALAR {
   const secondAt = endOfMessage(frame, 0)
-  // Ten times the bytes bound the reply's size, as in `within`. The frame must have no copies, and
-  // end with undefined for the actions.
+  // A reply's size is at most ten times its bytes here, as in `within`. The frame must have no
+  // copies, and end with undefined for the actions.
   const isShort = 10 * (frame.length - secondAt) <= stateBytes
   if (!isShort || endOfMessage(frame, secondAt) !== frame.length || frame.at(-1) !== TAG.undefined)
     return NOT_SCALAR
@@ -271,8 +277,8 @@ function replySize({ event, state = null }: Invocation): number {
 }
 
 /**
- * The copies that the machine took of the data of a handler's actions and calls, at the moment when
- * the handler passed it (machine/journal.ts).
+ * When a handler passes data to an action or a call, the machine copies the data at once
+ * (machine/journal.ts). This class decodes these copies, and the warnings that follow them.
  */
 class Copies {
   readonly warnings: string[] = []
@@ -314,7 +320,7 @@ type RawAction =
 /**
  * Replaces the references to copies in the actions by their data, and translates the positions in
  * log lines.
- * @param room the bytes that all the data may take @throws ValueError, SizeError
+ * @param room the bytes that all the data may take together
  */
 function withData(
   actions: readonly RawAction[],
@@ -435,6 +441,7 @@ function withLogs(failed: Failed, logs: readonly string[], { code }: Invocation)
     : { ...failed, logs: logs.map((line) => translated(line, code)) }
 }
 
+/** Makes the error's positions refer to the author's files, or else to the invocation's `name`. */
 function placed(error: InvocationError, { name, code }: Invocation): InvocationError {
   const map = error.line !== undefined || error.stack ? SourceMap.of(code) : undefined
   if (map !== undefined) return atOrigin(error, map)
@@ -448,6 +455,10 @@ function placed(error: InvocationError, { name, code }: Invocation): InvocationE
   }
 }
 
+/**
+ * Translates the positions in an error by the source map. The message then ends with the first
+ * position in the author's files.
+ */
 function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): InvocationError {
   const { stack = '' } = error
   const origin = map.firstIn(stack)

@@ -26,6 +26,7 @@ import { isPlainObject, SizeError, ValueError } from './values/value.ts'
 const HASHED = 1024
 const LARGE_CHARACTERS = 65_536
 
+/** Caches the SHA-256 of source code. */
 export class Hashes {
   readonly #known = new LRUCache<string, string>({ maxSize: HASHED })
 
@@ -90,8 +91,8 @@ const HALVES = new DataView(new ArrayBuffer(8))
  * The request is mutable, because batch.ts sets `isStored` and `boxesKeys` afterwards.
  *
  * @param chain the id under which the handler is stored if it is suspended
- * @param attemptBytes if it runs in the caller's thread: the most that each part may take.
- *   Coordinates are then encoded only if the handler asks for them
+ * @param attemptBytes given for an attempt, which runs in the caller's thread: the most bytes that
+ *   each part of the input may take. Coordinates are then encoded only if the handler asks for them
  * @param stateMessage `[state]`, if the state is encoded already
  * @throws ValueError, SizeError when a part is larger than it may be, and RangeError for an unknown
  *   event
@@ -248,6 +249,7 @@ const CALLER: Argument = {
 const INCOMING: Argument = { name: 'the incoming value', field: 'incoming' }
 const NONE: Argument = { name: 'an argument' }
 
+/** The two arguments that the handler of each event gets. */
 const ARGUMENTS: Readonly<Record<SandboxEvent['type'], readonly [Argument, Argument]>> = {
   get: [CALLER, NONE],
   put: [CALLER, NONE],

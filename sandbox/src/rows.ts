@@ -49,6 +49,7 @@ export interface Rows {
   readonly room?: Rows
 }
 
+/** A put, or a delete if the value is undefined. With `isOfRoom`, it goes to `Rows.room`. */
 export type RowWrite = readonly [key: string, value: Value | undefined, isOfRoom?: true]
 
 export type RowRead =
@@ -82,6 +83,7 @@ function roomOf({ room }: Rows): Rows {
   return room
 }
 
+/** Answers a handler's exchanges from the caller's `Rows`, which it opens again for each run. */
 export function rowChannel(open: () => Rows): RowChannel {
   let rows: Rows | undefined
   return ({ isFirst, writes, read }) => {

@@ -17,14 +17,15 @@ export const RULES = {
 export const LATEST_RULES: number = RULES.declaredCleanup
 
 /**
- * A bundle's declaration of its revision, or the place for one, before the line that asks for
- * globals.
+ * Matches the comment `// halley rules: N`, which a bundle has directly above its line
+ * `// halley globals: …`. If a bundle declares no revision, this matches the empty place where the
+ * comment would be.
  */
 const DECLARATION = /^(?:\/\/ halley rules: (\d{1,4})\n)?(?=\/\/ halley globals: )/m
 
 /**
- * The revision that the code declares. Code without globals has nothing that a revision could
- * break.
+ * The revision that the code declares, or the first if it has a line of globals but no declaration.
+ * Code without that line uses nothing that a revision changes, and counts as `standards`.
  */
 export function declaredRules(code: string): number {
   const found = DECLARATION.exec(code)
@@ -32,8 +33,8 @@ export function declaredRules(code: string): number {
 }
 
 /**
- * The same bundle under other rules. They cannot change once it is loaded, since it may keep a
- * global.
+ * Returns the bundle with its declaration changed to this revision. The revision is part of the
+ * text because it cannot change after loading: the code may have kept a reference to a global.
  */
 export function withRules(code: string, rules: number): string {
   return declaredRules(code) === rules

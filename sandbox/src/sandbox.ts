@@ -3,9 +3,9 @@
 // and decodes replies into outcomes.
 //
 // A machine runs requests in QuickJS (machine/). The `executor` passes them to the machines of the
-// workers. `attempts` has a machine in the caller's thread, with lower limits. A chain with
-// `inline` may resume there, and keeps the results of its calls, so that a worker can repeat it if
-// it outgrows those limits.
+// workers. `attempts` has a machine in the caller's thread, with lower limits. A suspended handler
+// with `inline` (batch.ts) may also resume in the caller's thread. The results of its calls are
+// kept, so that a worker can repeat the handler if it exceeds the lower limits.
 
 import { availableParallelism } from 'node:os'
 import { type OptionNames, unknownOption } from '@halley/basics/spelling'
@@ -269,7 +269,8 @@ class MeteredSandbox implements Sandbox, BatchParts {
       this.#chains.waits(name, handler, actions)
       return { ok: true, chain: name, actions, usage: reply.usage }
     } catch (error) {
-      // The machine holds the handler even if this is its first wait, and it is no open chain yet.
+      // The calls cannot be decoded, so the handler fails. On its first wait it is not in `#chains`
+      // yet, but the machine already holds it, and has to drop it.
       this.#chains.end(name)
       this.giveUp(handler)
       return undecodable(error, reply, handler.invocation)
@@ -291,6 +292,10 @@ class MeteredSandbox implements Sandbox, BatchParts {
   }
 }
 
+/**
+ * Encodes the results with which a handler is resumed.
+ * @throws RangeError unless each is a valid value, and answers a different pending call
+ */
 function checkedResults(
   results: readonly CallResult[],
   outstanding: ReadonlySet<number>,

@@ -20,9 +20,11 @@ export interface Origin {
 
 const PREFIX = '\n//# sourceMappingURL=data:application/json;base64,'
 const PLACE = new RegExp(`${MODULE_NAME.replaceAll('.', '\\.')}:(\\d+):(\\d+)`, 'g')
+/** Matches the end of a stack frame, such as ` (order.ts:12:5)`. */
 const FRAME = / \((.{1,200}):(\d{1,9}):(\d{1,9})\)$/m
 const PACKAGES = 'node_modules/'
 const NAME_CHARACTERS = 200
+/** The numbers that `#segments` has for each segment. */
 const FIELDS = 5
 
 export class SourceMap {
@@ -32,7 +34,8 @@ export class SourceMap {
   })
   readonly #sources: readonly unknown[]
   /**
-   * Line, column, source, its line and its column, for each segment in order. Arrays of their own
+   * Five numbers for each segment of the map, in order: the line and column in the bundle, the
+   * index of the source file, and the line and column in that file. One array for each segment
    * would take ten times the memory.
    */
   readonly #segments: Int32Array
@@ -111,6 +114,7 @@ export class SourceMap {
     })
   }
 
+  /** Binary search for the last segment of this line that starts at or before the column. */
   #find(line: number, column: number): Origin | undefined {
     const segments = this.#segments
     let [low, high] = [0, segments.length / FIELDS]

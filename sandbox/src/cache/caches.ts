@@ -62,7 +62,8 @@ export class Caches {
       this.#lent += lent
       const onReply: Job['answer'] = (reply, worker) => {
         this.#lent -= lent
-        // The run has put the heap back into the request if it has not changed it (kept-heap.ts).
+        // If the event has left the heap unchanged, the heap is back in `cache.heap`
+        // (kept-heap.ts). A changed heap arrives in the reply.
         const after = cache.heap
           ? { hash: request.hash, heap: cache.heap }
           : changed(request.hash, entry, reply)
@@ -94,6 +95,10 @@ export class Caches {
     ]
   }
 
+  /**
+   * Removes the object's heap from the store, and returns it if it matches the code and the stamp
+   * (see the table above).
+   */
   #take(name: string, hash: string, stamp: number | undefined): Entry | undefined {
     const entry = this.#remove(name)
     if (entry === undefined) return undefined
@@ -109,9 +114,10 @@ export class Caches {
 
   #keep(name: string, entry: Entry, isNew: boolean): void {
     this.#drop(name)
-    // More objects are busy than fit, so the new heap is not kept. Otherwise each new heap would
-    // evict one that is needed again in a moment. No object would ever find its heap, and a
-    // workflow's replay that takes several events would never end.
+    // If the lent heaps take over half of the room, more objects are busy than fit, and an object's
+    // first heap is not kept. Otherwise each new heap would evict one that is needed again in a
+    // moment. No object would ever find its heap, and a workflow's replay that takes several events
+    // would never end.
     if (isNew && this.#lent > this.#max / 2) return freeBuffer(entry.heap)
     // A very large heap does without its undo record, so that it does not evict itself.
     const kept = bytesOf(entry) > this.#max ? { hash: entry.hash, heap: entry.heap } : entry

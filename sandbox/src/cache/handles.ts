@@ -27,7 +27,7 @@ export class Handles {
   /** Copies of bytes, which `free` releases. */
   readonly #blocks: number[] = []
 
-  /** Wraps the functions of the interpreter's instance. */
+  /** Replaces the interpreter's exported functions by wrappers that record each handle. */
   constructor(interpreter: Interpreter) {
     this.#interpreter = interpreter
     const { host } = interpreter.instance

@@ -73,8 +73,8 @@ export class Keeper {
   }
 
   /**
-   * After a successful event. Returns what became of the heap, and an error if it has grown too
-   * large. Without `cache` the heap stays as it was, and `cache: {}` drops it.
+   * Call after a successful event. Returns the new heap as `cache`, and an error if the heap has
+   * grown too large. If the result has no `cache`, the heap stays as it was. `cache: {}` drops it.
    */
   end(
     program: Program,
@@ -93,8 +93,8 @@ export class Keeper {
     const isEmpty = !ask(interpreter, 'endEvent')
     if (isEmpty || meters.heapTop.value > CACHES.highestAddress) return { cache: {} }
     this.#handles.releaseAll()
-    // The calls that the bundler inserts into some workflows (marks) take memory, which the author
-    // should not pay for.
+    // Earlier bundlers inserted calls ("marks") into workflows. These take memory, which the author
+    // should not pay for (../old-data/marked-limits.ts).
     const maxBytes = program.hasMarks ? MARKED.memory * usual : usual
     const held = () => meters.memory.value - program.image.memory
     let collected = heap?.collected ?? meters.memory.value
@@ -116,6 +116,9 @@ export class Keeper {
     return { cache: { heap: kept, ...(overwritten && { overwritten }) } }
   }
 
+  /**
+   * Records that the interpreter's memory has this heap, so that its next event need not copy it.
+   */
   #hold({ stamp }: KeptHeap): void {
     this.#held = { stamp, restores: this.#images.restores }
   }
@@ -163,7 +166,10 @@ export class Keeper {
     return [0, dataEnd, resting, top + MARGIN]
   }
 
-  /** A buffer lacks the stack, which lies between `dataEnd` and `resting`. */
+  /**
+   * Converts an address in the memory into an offset in a buffer. A buffer lacks the stack, which
+   * lies between `dataEnd` and `resting`.
+   */
   #offsetOf(address: number): number {
     const { dataEnd, resting } = this.#images
     return address < resting ? address : address - resting + dataEnd
@@ -182,8 +188,9 @@ export class Keeper {
   }
 
   /**
-   * Copies the words that differ, and returns what they were. Most written blocks are unchanged in
-   * the end, because reading an object raises and lowers its reference count.
+   * Copies the changed words of these ranges into the buffer, and returns their former values. Most
+   * written blocks are unchanged in the end, because reading an object raises and lowers its
+   * reference count.
    */
   #update(runs: readonly number[], buffer: ArrayBufferLike): Overwritten {
     const [memory, kept] = [wordsOf(this.#interpreter.instance.memory.buffer), wordsOf(buffer)]

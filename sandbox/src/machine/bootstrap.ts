@@ -1,6 +1,6 @@
 // The interface between the host and the bootstrap, which is the sandbox's own JavaScript inside
 // the interpreter (../guest/bootstrap/). It lists the functions that each side offers the other,
-// and two limits.
+// and two limits. ../guest/bootstrap/host.d.ts describes the host's functions.
 
 /** Indices of the bootstrap's functions in the array that the script returns. */
 export const BOOTSTRAP = {
@@ -71,7 +71,7 @@ export const MAX_ACTIONS = 64
 /** Log lines, error messages and stacks are truncated to this many characters. */
 export const MAX_TEXT = 2048
 
-/** Ids of the host functions. */
+/** Ids of the functions that the host offers the bootstrap. interpreter.ts dispatches them. */
 export const HOST = {
   remaining: 1,
   announce: 2,

@@ -5,6 +5,10 @@ import { attemptOverheads, type Overheads } from './meter.ts'
 
 type AttemptLimits = Omit<Limits, 'wallClockMs'>
 
+/**
+ * What one kind of code may use in an attempt: the handler's limits, the size of the encoded input
+ * (`frameBytes`), and the budgets of the sandbox's own work (`overheads`).
+ */
 export class Bounds {
   readonly limits: AttemptLimits
   readonly frameBytes: number
@@ -39,8 +43,9 @@ export const STRANGERS_BOUNDS = new Bounds(
 )
 
 /**
- * For the buckets of topics: a signature on top, which takes 50,000 steps. An announcement would
- * otherwise wait for a worker to start.
+ * For the built-in objects that store the announcements of a topic ("buckets"). They also get the
+ * steps to verify a signature, which takes 50,000. An announcement would otherwise wait for a
+ * worker to start.
  */
 export const BUCKET_BOUNDS = new Bounds(
   { ...ATTEMPT, limits: { ...ATTEMPT.limits, steps: 100_000 } },
@@ -48,8 +53,8 @@ export const BUCKET_BOUNDS = new Bounds(
 )
 
 /**
- * Deployed code may have large inputs and modules. What these add to its steps could hold the
- * thread for long, so they add nothing.
+ * For deployed code. On a worker, a large input or module raises the limit on steps (INPUT, in
+ * ../limits.ts). In an attempt it does not, because the thread could be blocked for long.
  */
 export const DEPLOYED_BOUNDS = new Bounds(DEPLOYED_ATTEMPT, {
   ...attemptOverheads(DEPLOYED_ATTEMPT.limits, DEPLOYED_ATTEMPT.limits.memoryBytes),

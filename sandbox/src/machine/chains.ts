@@ -25,7 +25,9 @@ export interface Running {
    * demand.
    */
   readonly coordinates: Uint8Array
-  /** Pointers to the handler's `this` and its return value. */
+  /**
+   * Pointers to the handler's `this` and its return value. `result` is 0 until the call returns.
+   */
   readonly self: Pointer
   readonly result: Pointer
   /** The indices of the heap words that make up the state (footprint.ts), if known. */
@@ -37,9 +39,11 @@ export interface Running {
   readonly hasReadClock?: boolean
   /** The variables that the handler may have changed before it was last suspended. */
   readonly suspects: Suspects
+  /** The handler's log lines and outgoing data so far. */
   readonly journal: Journal
 }
 
+/** A suspended handler: its heap, and its usage so far. */
 export interface Chain {
   readonly running: Running
   readonly image: HeapImage

@@ -1,19 +1,19 @@
 // Tells whether a workflow's running code was begun inside `comet.cleanup`, across `await` and
 // `then`, as AsyncLocalStorage does in Node.js.
 //
-// QuickJS has no hooks for that. But each `await` and `then` makes native functions, which the
-// promise job gets as arguments, and whose prototype comes from a field of the interpreter's
-// context. While cleanup runs, that field holds another object, which inherits from
-// `Function.prototype`. So a job's arguments show whether cleanup code registered it, whichever
-// code has settled its promise. No job is added.
+// QuickJS has no hooks for that. But each `await` and `then` creates native functions, which the
+// promise job later gets as arguments. QuickJS takes their prototype from a field of its context.
+// While cleanup runs, that field holds another object, which inherits from `Function.prototype`. So
+// a job's arguments show whether cleanup code registered it, whichever code has settled its
+// promise. No job is added.
 import { type Interpreter, release } from './interpreter.ts'
 
 /** The offset in this build of the runtime's circular list of jobs. */
 const JOBS = 168
 
 /**
- * Offsets in a job. A reaction has five arguments: the resolving functions of `then`'s promise, if
- * any, and then the handler.
+ * Offsets in a job. A reaction is a job that runs the callback of an `await` or `then`. It has five
+ * arguments: the resolving functions of `then`'s promise, if any, and then the handler.
  */
 const JOB = { previous: 0, next: 4, count: 16, resolve: 24, handler: 40 } as const
 const REACTION_ARGUMENTS = 5
@@ -23,8 +23,8 @@ export class CleanupContext {
   readonly #interpreter: Interpreter
   readonly #jobs: number
   /**
-   * For each queued job: whether cleanup code queued it. This decides for jobs that are not
-   * reactions, which call the `then` of a thenable.
+   * For each queued job: whether cleanup code queued it. This is used only for jobs that are not
+   * reactions: those that call the `then` of a thenable.
    */
   readonly #queuedByCleanup = new Map<number, boolean>()
   #isCleanup = false
@@ -79,8 +79,9 @@ export class CleanupContext {
   }
 
   /**
-   * Swaps the context's function prototype, and moves the context's reference, which the cycle
-   * collector counts. An object's first word is its count.
+   * Swaps the context's function prototype. The context holds a reference to that object, so both
+   * reference counts are adjusted, or the cycle collector would miscount. An object's first word is
+   * its count.
    */
   #set(isCleanup: boolean): void {
     if (isCleanup === this.#isCleanup) return

@@ -85,6 +85,10 @@ function emptied(sink: Sink): Sink {
 
 const KEPT_BYTES = 262_144
 
+/**
+ * Writes one value from the heap as a message. It throws UNUSUAL for a value that cannot be
+ * serialised.
+ */
 class Writer {
   /** The steps that are left. */
   steps: number

@@ -7,7 +7,7 @@
 // handler, the output is the same too, even if a part was moved and put back, or freed and rebuilt
 // in place. The serialiser does not read reference counts or the garbage collector's links.
 //
-// This walk visits the same structures in the same order, and records every word. It supports only
+// `Walk` visits the same structures in the same order, and records every word. It supports only
 // what the decoder builds: plain objects, dense arrays, dates, maps, sets and primitives. Any other
 // value has no footprint, and is serialised and compared instead. The walk also returns the value
 // that it read, so that the caller can check it against the original bytes before trusting the
@@ -154,6 +154,8 @@ class Walk {
 
   #properties(shape: number, properties: number, count: number, depth: number): Value {
     const object: Record<string, Value> = {}
+    // The hidden fields that are undefined. They keep their place in the order until the end,
+    // because a later property of the same name may hold the value.
     let empty: readonly string[] = []
     for (let index = 0; index < count; index++) {
       const flags = this.#word(shape + SHAPE.entries + 8 * index) >>> 26

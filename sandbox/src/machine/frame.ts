@@ -37,6 +37,7 @@ export function joinMessages(
   return joined
 }
 
+/** `first` is the frame's first message, and `second` all that follows it. */
 export function splitMessages(frame: Uint8Array): { first: Uint8Array; second: Uint8Array } {
   return { first: messageAt(frame, 0), second: frame.subarray(endOfMessage(frame, 0)) }
 }
@@ -46,6 +47,7 @@ export function messageAt(frame: Uint8Array, at: number): Uint8Array {
   return frame.subarray(at + 4, endOfMessage(frame, at))
 }
 
+/** The end of the message whose length prefix (32 bits, little endian) is at the offset `at`. */
 export function endOfMessage(frame: Uint8Array, at: number): number {
   return (
     at +
@@ -65,7 +67,8 @@ const STATELESS_BYTES = NO_STATE.length
 /**
  * Puts a state into the frame of a request whose state is undefined.
  *
- * @param state the message `[state]`, or the whole message of the same object
+ * @param state the message `[state]`, or the first message of another request of the same object:
+ *   `[state, node's id, node's address]`
  */
 export function withState(frame: Uint8Array, state: Uint8Array): Uint8Array {
   // The offset of the array's length, which follows its tag.

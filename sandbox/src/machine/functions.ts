@@ -37,7 +37,7 @@ export class Functions {
   readonly #interpreter: Interpreter
   readonly #heap: Heap
   readonly #map: SourceMap | undefined
-  /** Who wrote code without a source map. */
+  /** The writer that is assumed for all functions if the code has no source map. */
   readonly #unmapped: Writer
   /** By the address of the bytecode, which the closures of one function share. */
   readonly #writers = new Map<number, Writer>()

@@ -1,6 +1,8 @@
 // Serves the calls that one running handler makes from the interpreter to the host: rows, log
 // lines, copies of the data that it sends, and rejected promises. What they leave behind is
 // recorded in the run's `Journal` (journal.ts).
+//
+// instance.ts describes each method, at `HandlerHost`.
 import { RUN_ROW_BYTES } from '@halley/model'
 import type { Running } from './chains.ts'
 import type { HandlerHost } from './instance.ts'

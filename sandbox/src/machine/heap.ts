@@ -134,6 +134,7 @@ export class Heap {
     this.#runtime = runtime
   }
 
+  /** The address of the object that the value refers to, or 0 if the value is no object. */
   objectAt(at: number): number {
     return at !== 0 && this.word(at + 4) === TYPE.object ? this.word(at) : 0
   }
@@ -193,7 +194,7 @@ export class Heap {
     return this.isDense(object) ? this.word(object + OBJECT.third) : this.countProperties(object)
   }
 
-  /** The address of the value in a slot, if the serialiser writes it. */
+  /** The address of the value in a slot. 0 if the serialiser would skip that slot. */
   part(object: number, slot: number): number {
     if (this.isDense(object))
       return slot < this.countParts(object) ? this.word(object + OBJECT.second) + 8 * slot : 0

@@ -81,8 +81,8 @@ function servicesOf(interpreter: Interpreter): Services {
       turn = { ...asked, draws: 0 }
       const pause = runTurn(interpreter, turn, charge)
       turn = undefined
-      // Where the turn has paused, or else the steps that this event has left for further entries
-      // of the journal.
+      // If the turn has paused, the result says where. Otherwise it is the steps that this event
+      // has left for further entries of the journal.
       return pause ?? host.handler?.run?.meter.sliceSteps ?? null
     },
     beginEntry: (isReplay) => host.handler?.run?.meter.beginEntry(isReplay) === true
@@ -150,8 +150,8 @@ export function spend({ instance: { meters } }: Interpreter, steps: number): voi
 export const FREE_COPY_STEPS = 3_000
 
 /**
- * The operands as a message. It is made for the host, so it does not count against the object's
- * memory.
+ * Serialises the operands, or returns undefined if that fails. The copy is made for the host, so it
+ * does not count against the object's memory.
  */
 export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8Array | undefined {
   const { memoryLimit, memoryPeak, memory } = interpreter.instance.meters
@@ -166,6 +166,7 @@ export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8
   }
 }
 
+/** Decodes an array of operands, and charges for its bytes. Undefined if any is not a value. */
 export function readOperands(
   interpreter: Interpreter,
   operands: Pointer

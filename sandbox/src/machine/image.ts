@@ -70,7 +70,7 @@ export class Images {
   readonly resting: number
   readonly #instance: Instance
   readonly #words: Int32Array
-  /** The dirty marks, four per element. */
+  /** The dirty marks (../wasm/marks.ts): one byte for each block of memory, read four at a time. */
   readonly #marks: Int32Array
   /** Where the static data ends, and the stack starts. */
   readonly dataEnd: number
@@ -83,10 +83,17 @@ export class Images {
   readonly #activeWords: Int32Array
   /** What the topmost diff has overwritten in `#active`, at the same addresses. */
   readonly #covered: Buffer
-  /** Reused for each restore. */
+  /**
+   * The runs of dirty blocks, as pairs of start and end. A run is a range of adjacent or nearby
+   * blocks. Reused for each restore.
+   */
   readonly #runs: number[] = []
+  /** The image that `#active` has. */
   #image: HeapImage
-  /** Whether all writes since the last restore are marked. */
+  /**
+   * Whether the dirty marks show all writes since the last restore. If not, the next restore copies
+   * everything.
+   */
   #isMarked = false
   /** The highest end that the heap has had. */
   #highest = 0
@@ -186,7 +193,10 @@ export class Images {
     return runs
   }
 
-  /** Records that the code run since the last restore ended without a trap. */
+  /**
+   * Call when code has ended without a trap. The dirty marks are then complete, so the next restore
+   * copies only the dirty blocks.
+   */
   ended(): void {
     this.#isMarked = true
   }
@@ -261,6 +271,12 @@ export class Images {
     return this.#addRuns(this.#addRuns(0, 0, this.dataEnd, gap), this.resting, top, gap)
   }
 
+  /**
+   * Adds the runs of dirty blocks between two addresses to `#runs`, and returns its new count of
+   * numbers.
+   * @param before how many numbers `#runs` has so far
+   * @param gap runs that are at most this many bytes apart are joined
+   */
   #addRuns(before: number, from: number, to: number, gap: number): number {
     const runs = this.#runs
     let count = before
@@ -318,6 +334,9 @@ export class Images {
     }
   }
 
+  /**
+   * Resets `#active` to the base, by undoing the diffs of the current image and of its ancestors.
+   */
   #revertAll(): void {
     const { memory } = this.#instance
     for (
@@ -368,6 +387,7 @@ export class Images {
     return found
   }
 
+  /** Copies these ranges of the memory into one buffer. */
   #cut(places: Uint32Array): Buffer {
     const parts: Uint8Array[] = []
     for (let index = 0; index < places.length; index += 2)

@@ -17,7 +17,10 @@ export function isExceeded(reply: MachineReply): boolean {
   return !reply.ok && reply.error.limit !== undefined && reply.error.limit in SHORT_RUN.limits
 }
 
-/** @returns the replies of as many events as ran, at least one */
+/**
+ * Runs the job's own event, and as many of its `following` events as it can.
+ * @returns the reply of the first event, with those of the others in its `following`
+ */
 export function runInTurn(
   run: (request: MachineRequest) => MachineReply,
   job: MachineRequest
@@ -44,16 +47,18 @@ export function runInTurn(
     const reply = run(request)
     replies.push(reply)
     work += workOf(reply.usage, request.frame.length)
-    // This event will run again with its own limits. The caller would not see later replies, so
-    // nobody would drop a handler that is suspended.
+    // An event that exceeds the short lane's limits will run again with its full limits, and the
+    // caller ignores all later replies. So the job ends here: if a later event were suspended,
+    // nobody would drop its handler.
     if (job.limits.isShort && isExceeded(reply)) break
     if (!reply.ok) continue
     if (reply.stored !== undefined) {
       if (changed !== undefined) replies[changed.index] = withoutMessage(replies[changed.index]!)
       changed = { index, message: splitMessages(reply.frame!).first }
     }
-    // The job ends if the next event would need more than a translated state. Only the caller's
-    // thread can pass on `local` or written rows.
+    // A worker can pass only a translated state to the next event. So the job ends if the state
+    // could not be translated, or if the event has changed `local` or written rows. Only the
+    // caller's thread can pass those on.
     const isStateKnown = !reply.stateChanged || reply.stored !== undefined
     hasWritten ||= (reply.rows?.writes.length ?? 0) > 0
     const isLast = reply.decision === 'wait' || endsBatch(request.type, reply.decision)

@@ -89,16 +89,30 @@ export interface Host {
 export interface HandlerHost {
   /** Returns a pointer to a value, or 0 for undefined. */
   rows(operands: number): number
+  /** Records a log line. @param line points to a string */
   log(line: number): void
+  /**
+   * Copies the data of an action or a call out of the heap, and returns the copy's index
+   * (journal.ts).
+   */
   copy(operands: number): number
+  /**
+   * Called when a promise is rejected without a handler, and again if it gets one later
+   * (rejections.ts).
+   */
   rejected(promise: bigint, isHandled: boolean): void
+  /** For a workflow: the messages of the unhandled rejections since the last call. */
   takeRejections(): string[]
+  /** Begins work that does not count against the handler's limits. Undefined ends it (meter.ts). */
   exempt(work: 'check' | 'load' | undefined): void
   /** Only for a workflow: its code, and the event's meter (meter.ts). */
   readonly run: { readonly code: string; readonly meter: JournalMeter } | undefined
 }
 
-/** Meters an event of a workflow, which may show the function several entries of its journal. */
+/**
+ * Meters an event of a workflow, which may pass several entries of the journal to the workflow's
+ * function.
+ */
 export interface JournalMeter {
   /** The steps that are left before the event should leave further entries to the next one. */
   readonly sliceSteps: number
@@ -108,8 +122,9 @@ export interface JournalMeter {
    */
   beginEntry(isReplay: boolean): boolean
   /**
-   * If a turn with marks should pause now: the steps that its entry has taken, with those of
-   * `earlier` events.
+   * Only for stored workflows whose long turns may pause (turns.ts). Undefined unless the turn
+   * should pause now. Otherwise the steps that its entry has taken, including the `earlier` steps
+   * of previous events.
    */
   stepsAtPause(earlier: number): number | undefined
 }
@@ -129,6 +144,7 @@ export class InterpreterFault extends Error {}
  */
 export class HeapFull extends Error {}
 
+/** Creates an instance of the metered binary, with a memory of fixed size. */
 export function instantiate(
   module: WebAssembly.Module,
   memoryBytes: number = HEAPS.small

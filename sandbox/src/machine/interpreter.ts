@@ -112,8 +112,8 @@ export function setUp(instance: Instance): Interpreter {
   const { heap } = interpreter
   const script = evaluateOwn(interpreter, guestScript('collections'))
   const collections = call(interpreter, script)
-  // Both scripts give an array of prototypes. That of collections.js follows the function that
-  // builds maps and sets.
+  // Both scripts return an array of prototypes. collections.js returns `[the function that builds
+  // maps and sets, its prototypes]`.
   const addresses = [bootstrap.prototypes, native.getIndex(context, collections, 1)].flatMap(
     (pointer) => {
       const prototypes = heap.objectAt(pointer)
@@ -234,6 +234,10 @@ export function evaluateModule(interpreter: Interpreter, source: string): Pointe
   return evaluate(interpreter, source, MODULE_NAME, MODULE_FLAG)
 }
 
+/**
+ * Calls a JavaScript function with `self` as its `this`. The result may be an exception
+ * (`thrownBy`).
+ */
 export function call(
   { instance, context, argumentsAt, undefinedValue }: Bare,
   target: Pointer,
@@ -328,6 +332,7 @@ export function deserialise(interpreter: Interpreter, bytes: Uint8Array): Pointe
   return decode(interpreter, bytes) ?? decodeCollections(interpreter, bytes)
 }
 
+/** Decodes a message that has maps or sets: first as arrays, which guest code then replaces. */
 function decodeCollections(interpreter: Interpreter, bytes: Uint8Array): Pointer {
   const { instructions } = interpreter.instance.meters
   const left = instructions.value
@@ -338,7 +343,8 @@ function decodeCollections(interpreter: Interpreter, bytes: Uint8Array): Pointer
   ]
   if (message === undefined || plan === undefined)
     throw new InterpreterFault('the interpreter could not read the input')
-  // These instructions are the sandbox's own. The steps that they take bound them.
+  // Building the collections is the sandbox's work, so its instructions are not counted. The limit
+  // on steps still bounds it.
   instructions.value = 0x7fffffff
   try {
     const built = call(interpreter, interpreter.buildCollections, [message, plan])
@@ -352,6 +358,7 @@ function decodeCollections(interpreter: Interpreter, bytes: Uint8Array): Pointer
   }
 }
 
+/** Decodes with QuickJS's own codec. Undefined if that fails, as it does for a Map or a Set. */
 function decode(interpreter: Interpreter, bytes: Uint8Array): Pointer | undefined {
   const { instance, context } = interpreter
   const { native, memory } = instance

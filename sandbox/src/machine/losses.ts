@@ -2,7 +2,7 @@
 // interpreter's serialiser writes an instance as a plain object with its public fields, so a stored
 // `Money` comes back without its methods. A URL would become `{}`, so it is written as text
 // instead. In the table, "in a class" means in the code of a strict Halley class, and "copied"
-// means returned or sent.
+// means returned or sent. "Fails" means that the event fails, and "loses" that it gets a warning.
 //
 //   the instance                      in an object   in a class, copied   in a class, stored
 //   has private fields                fails          fails                fails
@@ -11,11 +11,11 @@
 //
 // A reply may leave out private fields if it has public ones, since it is not stored. The other
 // losses keep all data, so they are warnings. They fail the event only in a workflow, and for the
-// kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. A workflow's replay must meet the
-// same errors as its first run, so the first row does not apply to it: what it copies may have
-// private fields beside public ones.
+// kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The first row does not apply to a
+// workflow, because its replay must meet the same errors as its first run. So a workflow may copy
+// an instance that has private fields beside public ones.
 //
-// The walk reads the heap directly, so it runs none of the object's code.
+// The search (`Walk`) reads the heap directly, so it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
 import { isPair, URL_STEPS } from '../web/operations.ts'
 import { serialiseCollections } from './collections.ts'
@@ -37,6 +37,7 @@ export interface Strictness {
   readonly warnings: string[]
 }
 
+/** A part of a handler's output, such as the state or the reply. Messages call it `name`. */
 export interface Item {
   readonly name: string
   /** Whether a later event gets it back. */
@@ -53,8 +54,8 @@ export const STATE: readonly Item[] = [{ name: 'the state', isStored: true }]
  * warning, if the event has none yet.
  *
  * @param array an array in the heap
- * @param bytes what the serialiser has made of it
- * @param items what its first items are
+ * @param bytes that array, serialised
+ * @param items describes the array's first items. Only these are checked
  */
 export function checkedBytes(
   interpreter: Interpreter,
@@ -84,7 +85,10 @@ export function checkedBytes(
   return (walk?.urls && serialiseCollections(instance, heap, array, walk.urls)) ?? bytes
 }
 
-/** Most states and replies are plain, and have no objects inside. That is seen without a walk. */
+/**
+ * Whether this is a plain object or array without any object inside. Most states and replies are,
+ * and need no `Walk`.
+ */
 function isFlat(
   { heap, ordinaryPrototypes }: Interpreter,
   object: number,
@@ -267,6 +271,7 @@ class Walk {
     return isCurrent ? href : `${start}${query && `?${query}`}${hash}`
   }
 
+  /** Charges steps for the text of a URL, and returns the text. */
   #paid(text: string): string {
     spend(this.#interpreter, URL_STEPS * text.length)
     return text
@@ -292,7 +297,10 @@ class Walk {
       : undefined
   }
 
-  /** Some of the properties that instances inherit, apart from constructors. */
+  /**
+   * A sample of the properties that instances inherit, apart from constructors: the first of each
+   * prototype, and any `toJSON`.
+   */
   #membersOf(prototype: number): readonly Property[] {
     const heap = this.#heap
     this.#members ??= new Map()
@@ -304,7 +312,7 @@ class Walk {
       !this.#ordinary.includes(at) && depth < VALUE_DEPTH;
       depth++
     ) {
-      // One of each sort is enough to decide.
+      // `#lostOf` asks only whether there is any member, and whether there is a `toJSON`.
       const own = this.#propertiesOf(at).filter(
         ({ name, isPrivate }) => name !== 'constructor' && !isPrivate
       )

@@ -75,6 +75,7 @@ import { firstDiscarded, NO_SUSPECTS } from './variables.ts'
  * (../pool/attempts.ts).
  */
 export interface Attempted {
+  /** Absent if the attempt was discarded, so that a worker has to run the event. */
   readonly reply?: MachineReply
   readonly steps: number
   /** Whether the code failed to load within the attempt's limits. */
@@ -228,14 +229,17 @@ export class Machine {
     return reply === undefined ? { steps, isUnloaded: program === undefined } : { reply, steps }
   }
 
+  /** Completes the reply for a handler that has finished or is suspended. */
   #ended({ handlers }: Program, part: Part, meter: InvocationMeter, started: number): MachineReply {
-    // A keeper clears dirty marks, so on its machine the next restore has to copy everything.
+    // `ended` lets the next restore copy only the dirty blocks. A machine with a keeper must not
+    // call it, because the keeper clears the record of these blocks.
     if (this.#keeper === undefined) this.#images.ended()
     part.handlers = handlers
     part.usage = meter.usage(started)
     return part
   }
 
+  /** The reply for a run that an exception has ended. @param stopped the exception */
   #stopped(
     stopped: unknown,
     handler: string,
@@ -257,6 +261,7 @@ export class Machine {
     }
   }
 
+  /** Prepares the heap for an event, and runs its handler until it finishes or is suspended. */
   #event(program: Program, request: EventRequest, meter: InvocationMeter): Part {
     const { type, frame } = request
     if (type === 'load') meter.loaded(program.used)
@@ -393,17 +398,18 @@ export class Machine {
   }
 
   #keepHeap(program: Program, request: CacheRequest): void {
-    // An empty reply drops the kept heap. It stands if the interpreter fails during `end`, after
-    // which the buffer cannot be trusted.
+    // `{}` drops the kept heap. It is set first, because the heap's buffer cannot be trusted if the
+    // interpreter fails during `end`.
     this.#cache = {}
     const { cache, error } = (this.#keeper as Keeper).end(program, request)
     this.#cache = cache
     if (error !== undefined) throw new InvocationFailure(error)
   }
 
-  // A state whose property names collide in the hash table takes quadratic time to decode. It is
-  // refused before it exceeds the decoding budget, or the object could never be loaded again.
-  // Decoding costs about as much as building did, so it is only tested if building was expensive.
+  // A state whose property names collide in the hash table takes quadratic time to decode. This
+  // refuses a new state or `local` that comes near the decoding budget, or the object could never
+  // be loaded again. Decoding costs about as much as building did, so it is only tested if building
+  // was expensive.
   #checkReadable(
     { program, request, object, event }: Running,
     part: Part,
@@ -441,6 +447,7 @@ export class Machine {
     }
   }
 
+  /** Stores the handler as a chain, and returns its new host calls. */
   #suspend(running: Running, asked: number, meter: InvocationMeter): Part {
     const { program, request, object, event, coordinates } = running
     if (this.#instance.host.attempted && !this.#mayWait) throw new AttemptEnded()
@@ -562,6 +569,7 @@ function methodFor({ methods }: Program, type: EventType): Pointer | undefined {
   return method ?? (CREATING_EVENTS.has(type) ? methods.get(CRDT_MARK) : undefined)
 }
 
+/** The reply for an event whose handler the object lacks. */
 function withoutHandler(type: EventType, object: Uint8Array, event: Uint8Array): Part {
   const output = CREATING_EVENTS.has(type)
     ? joinMessages(stateIn(object), emptyOutput(event), NO_BYTES)

@@ -50,6 +50,7 @@ export class Machines {
     return reply
   }
 
+  /** Runs an event on the heap that its object keeps for `comet.cached`. */
   #runKept(request: MachineRequest, cache: CacheRequest): MachineReply {
     const machine = this.#keeping ?? this.#createLarge()
     const reply = machine.run(request)
@@ -57,6 +58,8 @@ export class Machines {
     // memory again.
     const needed = machine.kept.programs + (cache.heap?.buffer.byteLength ?? 0)
     this.#keeping = machine.touched > HEAPS.retained + needed ? undefined : machine
+    // The event has changed or dropped the heap, so the request must not keep the old one
+    // (../cache/kept-heap.ts). Its buffer is freed, unless the new heap still uses it.
     if (reply.cache !== undefined && cache.heap !== undefined) {
       if (reply.cache.heap?.buffer !== cache.heap.buffer) freeBuffer(cache.heap)
       cache.heap = undefined
@@ -77,8 +80,9 @@ export class Machines {
 }
 
 /**
- * The most heap that an event can need: for its input, for the handler, and for writing the
- * outcome, and for a large module with its allowance.
+ * The most heap that an event can need. It is the sum of four parts: the share of a large module
+ * that exceeds HEAPS.smallModule, the input with the allowance that it adds, the handler's memory,
+ * and the room for writing the outcome.
  */
 function maxHeapBytes({ frame, limits }: MachineRequest): number {
   const module = Math.max(0, 2 * limits.loadMemoryBytes + limits.sourceBytes - HEAPS.smallModule)

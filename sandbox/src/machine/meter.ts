@@ -18,9 +18,9 @@
 // input and refunds.
 //
 // An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh
-// limits (`#room`). A turn is the stretch of the workflow's function that one entry sets off. In
-// code with marks (../old-data/marked-limits.ts), a long turn may pause and continue in the next
-// event.
+// limits (`#room`). A turn is the part of the workflow's function that runs in response to one
+// entry. In workflows that releases 0.4.0 to 0.9.0 bundled for the rules of 0.4
+// (../old-data/marked-limits.ts), a long turn may pause and continue in the next event.
 import { steadyMs } from '@halley/clock'
 import {
   CACHES,
@@ -118,7 +118,10 @@ export function attemptOverheads({ instructions, steps }: Work, inputBytes: numb
 
 const NOTHING: Spent = { instructions: 0, steps: 0, memory: 0, input: 0, loading: 0 }
 
-/** The handler's meters and step budget when exempt work began, and what that work may take. */
+/**
+ * Exempt work does not count against the handler's limits (see `exempt`). While it runs, this saves
+ * the handler's meters and step budget. `allowed` is what the exempt work may take.
+ */
 interface Exemption extends Work {
   readonly budget: number
   readonly isLoad: boolean
@@ -137,7 +140,7 @@ export class InvocationMeter implements JournalMeter {
   readonly #instance: Instance
   readonly #collectAt: number
   #limits: RunLimits
-  /** Before `makeRoom`. */
+  /** The limits as they were before `makeRoom` raised them. */
   readonly #usualLimits: RunLimits
   #phase: Phase = 'before'
   // The allocator's bytes in the program's image.
@@ -189,14 +192,17 @@ export class InvocationMeter implements JournalMeter {
     this.#peak = before.memory
   }
 
-  /** Raises the limits. Call once, before the handler runs. A trial keeps its own. */
+  /**
+   * Raises the limits. Call once, before the handler runs. It does nothing in a trial (`#isTrial`).
+   */
   makeRoom(raise: (limits: RunLimits) => RunLimits): void {
     if (!this.#isTrial) this.#limits = raise(this.#limits)
   }
 
   /**
-   * Whether this is an attempt or a short run (../pool/). It only finds out whether the event is
-   * short, so it must stay short. A long event runs again.
+   * Whether this is an attempt or a short run (../pool/). Such a trial only finds out whether the
+   * event is short, so its limits are never raised. An event that exceeds them runs again with its
+   * full limits.
    */
   get #isTrial(): boolean {
     return this.#instance.host.attempted || this.#limits.isShort === true
@@ -240,6 +246,9 @@ export class InvocationMeter implements JournalMeter {
     return this.#phase === 'handler'
   }
 
+  /**
+   * Call when the input has been read. Sets the meters to what the handler has left of its limits.
+   */
   beginHandler(): void {
     const { meters } = this.#instance
     const held = meters.memory.value
@@ -281,8 +290,9 @@ export class InvocationMeter implements JournalMeter {
       this.#input += grown
       this.#loading += taken
       this.#steps += taken
-      // The larger input may have raised the budget. The handler gets back its steps and that
-      // raise, or none if the decoding has overrun its own.
+      // The larger input may have raised the budget. The handler continues with the steps that it
+      // had left, plus that raise. If the decoding has exceeded its own budget, the handler has no
+      // steps left.
       const more = this.#budget().steps - budget
       this.#armed += more
       meters.steps.value = taken > allowed ? -1 : left + more
@@ -293,8 +303,8 @@ export class InvocationMeter implements JournalMeter {
   }
 
   /**
-   * Gives back steps that were the sandbox's own work. They count as loading, which has a price but
-   * no limit.
+   * Gives back steps that were the sandbox's own work. They count as `loading`, which the usage
+   * reports, but which has no limit.
    */
   refund(steps: number): void {
     this.#instance.meters.steps.value += steps
@@ -358,7 +368,8 @@ export class InvocationMeter implements JournalMeter {
    */
   get sliceSteps(): number {
     const { instructions, steps, memoryBytes } = this.#spentSoFar()
-    // Without the heap, the next event would begin the replay again, and end at the same entry.
+    // If the heap is too large to be kept, the slice does not end. The next event would have to
+    // begin the replay again, and would stop at the same entry.
     if (!this.#isKeepable) return MAX_INT32 - Math.max(instructions, steps)
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
   }
@@ -423,6 +434,7 @@ export class InvocationMeter implements JournalMeter {
     return this.#base + this.#input
   }
 
+  /** Records the handler's usage, and sets the budgets for serialising its output. */
   endHandler(): void {
     this.#recordUsage()
     this.#enter('outcome')
@@ -460,6 +472,7 @@ export class InvocationMeter implements JournalMeter {
     return this.#armed === 0 ? 0 : this.#armed - Math.max(0, this.#instance.meters.steps.value)
   }
 
+  /** Sets the meters to the budget of a phase. */
   #arm(instructions: number, steps: number, memoryLimit: number, stackBytes: number): void {
     const { meters, stackPointer } = this.#instance
     this.#armed = Math.min(MAX_INT32, steps)
@@ -547,13 +560,18 @@ export class InvocationMeter implements JournalMeter {
     }
   }
 
-  // A large module adds an allowance only if the caller has raised `loadMemoryBytes` for libraries.
-  // So the default limits still bound an event's time.
+  // The bytes and steps that a large input or module adds to the limits. A large module adds them
+  // only if the caller has raised `loadMemoryBytes` for libraries. So the default limits still
+  // bound an event's time.
   get #extra(): number {
     const hasRoom = this.#limits.loadMemoryBytes > DEFAULT_LIMITS.loadMemoryBytes
     return extraFor(this.#input, hasRoom ? this.moduleBytes : 0)
   }
 
+  /**
+   * The handler's limits, with the allowances for a large input or module, and for a workflow's
+   * entries.
+   */
   #budget(room = this.#room): Budget {
     const { instructions, steps, memoryBytes, stackBytes } = this.#limits
     const extra = this.#extra

@@ -7,6 +7,8 @@
 // It reads the heap, so none of the object's code runs. Only a compiled class knows which of its
 // fields are declared, so it checks its onPut and onUpgrade itself
 // (packages/ordered/aso/src/guest).
+//
+// A property is "declared" if the default export in the code gives it an initial value.
 import { ValueReader } from '../values/decode.ts'
 import { isPlainObject } from '../values/value.ts'
 import type { Running } from './chains.ts'
@@ -14,7 +16,10 @@ import { type Heap, TYPE } from './heap.ts'
 import type { Pointer } from './interpreter.ts'
 import { InvocationFailure } from './outcome.ts'
 
-/** @param state `this`, or what the handler has returned @throws InvocationFailure VALUE_INVALID */
+/**
+ * @param state the handler's `this`, or the value that it has returned
+ * @throws InvocationFailure VALUE_INVALID
+ */
 export function checkNewState(heap: Heap, handler: string, running: Running, state: Pointer): void {
   const problem = running.program.isRun ? undefined : problemOf(heap, running, state)
   if (problem !== undefined)
@@ -25,6 +30,10 @@ export function checkNewState(heap: Heap, handler: string, running: Running, sta
     })
 }
 
+/**
+ * The mistake, as the end of a message that begins with the handler's name. Undefined if there is
+ * none.
+ */
 function problemOf(heap: Heap, running: Running, state: Pointer): string | undefined {
   const { program, request, self } = running
   const object = heap.objectAt(state)

@@ -9,12 +9,12 @@ import { SizeError } from '../values/value.ts'
 import { valueFailure } from './failures.ts'
 import { AttemptEnded, type Instance } from './instance.ts'
 
-/** Without shared parts, a message of this length has too few parts to take long. */
+/** A message of up to this length is quick to decode, unless it has shared parts. */
 const SMALL_BYTES = 65_536
 
 /**
- * Checks only against the highest possible limit. An item may exceed a lower one if the state did
- * so before, which only the caller's thread knows.
+ * Checks only against the highest possible limit. An item may exceed the invocation's own limit if
+ * the state already did, and only the caller's thread knows the former size.
  *
  * @param names what the items are called
  * @throws InvocationFailure STATE_TOO_LARGE, or AttemptEnded if an item is too large for an attempt
@@ -26,7 +26,7 @@ export function refuseOversize(
   { host }: Instance
 ): void {
   if (!message.hasSharedParts && message.bytes.length <= SMALL_BYTES) return
-  // At the default limit, the caller's thread stops early enough.
+  // At the default limit, the caller's thread gives up decoding before that takes long.
   if (!isDeployed && stateBytes <= DEFAULT_LIMITS.stateBytes) return
   for (const [index, size] of expandedSizes(message).entries()) {
     if (host.attempted && size > stateBytes) throw new AttemptEnded()

@@ -14,7 +14,7 @@ import { readTexts } from './running.ts'
  * of unsupported kinds, with a budget of its own.
  *
  * @param items an array in the heap
- * @param bytes what the serialiser has made of it; undefined if it has failed
+ * @param bytes that array, serialised. Undefined if the serialiser has failed
  * @param names what its items are called
  */
 export function refuse(

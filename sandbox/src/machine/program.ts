@@ -42,8 +42,8 @@ export interface Program {
   /** Why that data cannot be stored, if an instance in it would lose its private fields. */
   readonly lossInData: string | undefined
   /**
-   * The author's static fields and module variables. A workflow may change them, because its replay
-   * changes them again.
+   * Detects changes to the author's static fields and module variables. Undefined for a workflow,
+   * which may change them, because its replay repeats the changes.
    */
   readonly variables: Variables | undefined
   /** The memory that the program takes in a cache. */
@@ -54,29 +54,31 @@ export interface Program {
    */
   readonly isStrict: boolean
   /**
-   * Only the events of a class fail on an unhandled rejection. Stored objects without one may rely
-   * on ignoring it.
+   * Whether the program is a compiled class. Only the events of a class fail on an unhandled
+   * rejection, because stored objects that are no class may rely on its being ignored.
    */
   readonly isClass: boolean
   /** Whether the program is a workflow. */
   readonly isRun: boolean
   /** Only the code of a workflow is kept, for the source map of its stacks. */
   readonly code: string | undefined
+  /** Whether it has the full streams library, which needs higher limits (../web/globals.ts). */
   readonly hasStandardStreams: boolean
   /**
    * Whether it is a workflow with calls that the bundler has inserted, which need higher limits
-   * (`withRoomForMarks` in ../limits.ts).
+   * (`withRoomForMarks` in ../old-data/marked-limits.ts).
    */
   readonly hasMarks: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
+  /** What loading took. */
   readonly used: Used & { readonly stack: number }
 }
 
 /**
- * A module that fails because `crdt` is not defined is loaded again, with that global. No other
- * code gets it, so code for releases without it keeps its meaning. Loading is deterministic, so all
- * nodes decide alike.
+ * Loads the code. If the module fails because `crdt` is not defined, it is loaded again with that
+ * global. No other code gets the global, so code that was written before it existed keeps its
+ * meaning. Loading is deterministic, so all nodes decide alike.
  * @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading
  */
 export function loadProgram(
@@ -93,7 +95,8 @@ export function loadProgram(
       throw failure
     const first = { ...(failure.used as Used), stack: stackUsed(interpreter, images) }
     const program = loadWith(withGlobalCrdt(globals), interpreter, images, code, limits)
-    // A cached program must fit only those limits under which both loads would end as they did.
+    // `fitsLimits` may accept only limits under which both loads would end as they did here. So the
+    // larger usage of the two is recorded.
     return { ...program, used: largerOf(first, program.used) }
   }
 }
@@ -306,6 +309,7 @@ function checkedHead(
   return checkedBytes(interpreter, heap.part(heap.objectAt(adopted), 0), bytes, STATE, strictness)
 }
 
+/** Finds the data, the handlers and the variables of the loaded module, and takes the image. */
 function describeProgram(
   interpreter: Interpreter,
   images: Images,
@@ -320,8 +324,9 @@ function describeProgram(
     handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)])
   )
   const exported = native.getIndex(context, adopted, 1)
-  // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a
-  // literal skip this copying, and so does a Proxy, whose traps would run the object's code.
+  // With `const cart = { … }; export default cart`, handlers must find the state in `cart` as well
+  // as in `this`. So `bind` has each event's state copied into the default export. That is skipped
+  // for a module that exports a literal, and for a Proxy, whose traps would run the object's code.
   const object = heap.objectAt(exported)
   const isBound =
     !EXPORTS_A_LITERAL.test(code) &&

@@ -52,7 +52,8 @@ export class Programs {
   }
 
   // Loads under exactly these limits, even if the code was loaded under others before, so the
-  // result is independent of earlier requests.
+  // result is independent of earlier requests. With `isKept`, the program is cached already, and
+  // the load only checks that it fits these limits.
   #load(hash: string, code: string, limits: Limits, isKept: boolean): void {
     const key = `${hash} ${limits.loadInstructions} ${limits.loadSteps} ${limits.loadMemoryBytes} ${limits.stackBytes}`
     const result = this.#loadResults.peek(key)

@@ -81,7 +81,10 @@ function wrapped(
   throw new InvocationFailure(invalidValue(describe(interpreter, thrown).message))
 }
 
-/** The reply for a handler that has finished or is suspended, while the machine completes it. */
+/**
+ * The unfinished reply for a handler that has finished or is suspended. machine.ts fills in the
+ * other fields, such as `usage`.
+ */
 export type Part = Mutable<MachineReply & { ok: true }>
 
 export function partOf(
@@ -218,7 +221,7 @@ class Writer {
  * messages hold arrays of fewer than 128 items. Names are numbered in order of first use, so the
  * first item's names come first.
  *
- * @param after the bytes suffice for a message with only one item; any other needs its outline
+ * @param after the bytes of a message with only one item, or the outline of any other message
  */
 export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array): boolean {
   const bytes = after instanceof Uint8Array ? after : after.bytes

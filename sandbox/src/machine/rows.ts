@@ -125,6 +125,7 @@ export class RowAccess {
     return meter.receive(message, () => deserialise(interpreter, message))
   }
 
+  /** Reads the call's operands, and carries it out. @param length the bytes of the operands */
   #run(interpreter: Interpreter, reader: ValueReader, length: number): Value | undefined {
     spend(interpreter, length)
     const next = (name: string): Value | undefined => {
@@ -208,6 +209,7 @@ function tooLarge(what: string, size: string): RowError {
   )
 }
 
+/** Checks a key, and returns it with `base` in front: the prefix of `comet.rows.within`, or ''. */
 function keyOf(base: string, key: Value | undefined, what = 'the key of a row'): string {
   if (typeof key !== 'string')
     throw new RowError(

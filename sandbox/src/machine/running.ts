@@ -66,8 +66,8 @@ const UNREADABLE = 'something that could not be described'
  * interpreter can be called once more. Its heap may be inconsistent, so any failure just means that
  * there is no trace.
  *
- * @param atProgramCounter whether it stopped between two instructions, in which case the meter has
- *   the position
+ * @param atProgramCounter whether the instructions ran out. The meter `programCounter` then has the
+ *   exact position
  */
 export function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean): string {
   const { instance, runtime, bootstrap, heap } = interpreter

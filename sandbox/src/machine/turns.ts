@@ -2,7 +2,7 @@
 // with the time and the seed of one entry of the run's journal. A replay must look the same as the
 // first run, so the stacks of errors leave out the frames of Halley's own code.
 //
-// Under revision 2 of the rules, a turn may be too long for one event
+// Under revision 2 of the rules (../rules.ts), a turn may be too long for one event
 // (../old-data/marked-limits.ts). It then pauses between two jobs. The other jobs stay queued in
 // the kept heap, and the next event continues with them, so the function notices nothing.
 import { hash } from 'node:crypto'
@@ -27,7 +27,10 @@ export interface RunningTurn extends Turn {
   cleanup?: CleanupContext
 }
 
-/** Returns undefined unless the turn has paused. @param spend charges steps */
+/**
+ * Returns undefined if the turn has ended, and otherwise what the next event needs to continue it.
+ * @param spend charges steps
+ */
 export function runTurn(
   interpreter: Interpreter,
   turn: RunningTurn,
@@ -48,7 +51,8 @@ export function runTurn(
   host.rewriteStack = (at) => {
     const bytes = Buffer.from(memory.buffer, at, Math.min(STACK.bytes, memory.length - at))
     const end = bytes.indexOf(0)
-    // What follows the last line break is empty, or was cut.
+    // The text after the last line break is dropped: it is empty, or a frame that STACK.bytes has
+    // cut.
     const frames = bytes
       .toString('utf8', 0, end < 0 ? undefined : end)
       .split('\n')

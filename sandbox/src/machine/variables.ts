@@ -2,15 +2,16 @@
 // starts from the heap that loading left, so such a change would be discarded. The machine fails
 // the event instead.
 //
-// After loading, a walk starts at the author's functions (functions.ts). It follows their
-// properties, which are the static fields, and the variables that they have captured. It records
-// the heap words of all that it reaches, which are called holders here. After an event, only the
-// recorded words in blocks that were written are compared (../wasm/marks.ts). None of the object's
-// code runs, and its instructions stay the same.
+// After loading, `Walk` traverses the heap, starting at the author's functions (functions.ts). It
+// follows their properties, which are the static fields, and the variables that they have captured.
+// Each object and each captured variable that it reaches is called a holder, and its heap words are
+// recorded. After an event, only the recorded words in blocks that were written are compared
+// (../wasm/marks.ts). None of the object's code runs, and its instructions stay the same.
 //
-// Not watched are a variable that a package also uses, and an object with a method of a package or
-// of Halley: they keep their own caches and counters. Nor are weak collections, and hidden
-// properties such as the `lastIndex` of a regular expression.
+// Packages and Halley keep caches and counters of their own. So changes are ignored in a variable
+// that a package also uses, and in an object with a method of a package or of Halley. They are also
+// ignored in weak collections, and in hidden properties such as the `lastIndex` of a regular
+// expression.
 import { MARKS } from '../wasm/marks.ts'
 import { Functions } from './functions.ts'
 import {
@@ -45,7 +46,9 @@ interface Slot {
 
 type Read = (at: number) => number
 
-/** The holders whose words an event has changed. */
+/**
+ * The holders whose words an event has changed. Their contents may still be the same (`changes`).
+ */
 export type Suspects = ReadonlySet<Holder>
 
 /** The address of a changed holder, and how an error names the change. */
@@ -125,8 +128,8 @@ export class Variables {
   }
 
   /**
-   * The suspects that have changed. Words also differ when, for example, a property was added and
-   * deleted again.
+   * The suspects whose contents really differ. The words of a holder also change when, for example,
+   * a property is added and deleted again.
    */
   changes(suspects: Suspects): Change[] {
     const { heap } = this.#interpreter
@@ -196,13 +199,14 @@ class Walk {
       holders[wordOf(at)] = holder
       return word
     }
-    // A word has one holder, so a shape that objects share must never change. The interpreter
-    // copies a shape with several references.
+    // Each word is recorded for only one holder, so a shape that several objects share must never
+    // change in place. An extra reference ensures that: QuickJS copies a shape with several
+    // references before it changes it.
     const shape = holder.isCell ? 0 : heap.word(holder.at + OBJECT.shape)
     if (shape !== 0 && heap.isShared(shape)) this.#pin(shape)
     for (const slot of slotsOf(heap, holder, record)) {
       if (slot.key !== undefined) this.#pin(heap.stringOfAtom(slot.key))
-      // The tags from that of big integers up mark a reference.
+      // Only a value whose tag is TYPE.bigint or higher is a pointer.
       if (slot.high < TYPE.bigint) continue
       this.#pin(slot.low)
       if (slot.high === TYPE.object) this.#addObject(slot.low, nameOf(heap, holder, slot))
@@ -241,6 +245,7 @@ class Walk {
     if (at !== 0) this.#interpreter.instance.setWord(at, this.#heap.word(at) + 1)
   }
 
+  /** Whether an object that is no JavaScript function counts as the author's, and so is watched. */
   #isAuthors(object: number): boolean {
     const heap = this.#heap
     const kind = heap.classOf(object)
@@ -270,7 +275,7 @@ class Walk {
     return this.#isForeign.get(object) === true
   }
 
-  /** Its prototype has been decided already. */
+  /** `#isForeign` must already have the answer for the object's prototype. */
   #hasForeignMethod(object: number): boolean {
     const heap = this.#heap
     const methods = heap.methodsOf(object)

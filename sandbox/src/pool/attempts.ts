@@ -27,6 +27,9 @@ import type { EventRequest, MachineReply, MachineRequest } from '../machine/outc
 import { selfCheck } from '../machine/self-check.ts'
 import { ATTEMPT_RATE, type PlannedJob, ThreadChoice } from './thread-choice.ts'
 
+/**
+ * The hash of the built-in code that stores the announcements of topics, which gets higher bounds.
+ */
 const BUCKET_HASH = Buffer.from(BUCKET_PIN, 'hex').toString('base64url')
 
 interface Backoff {
@@ -133,6 +136,9 @@ export class Attempts {
     this.#machine.run(request)
   }
 
+  /**
+   * Suspends attempts of this code for a while. The time doubles if the last pause ended recently.
+   */
   #backOff(hash: string): void {
     const now = this.#now()
     const before = this.#backoffs.get(hash)

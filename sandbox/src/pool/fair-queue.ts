@@ -75,6 +75,7 @@ export class FairQueue<T> {
     return items
   }
 
+  /** The key's line. If it has none, a new one joins the current round or the next. */
   #line(key: string): Line<T> {
     const known = this.#lines.get(key)
     if (known !== undefined) return known
@@ -87,6 +88,9 @@ export class FairQueue<T> {
     return line
   }
 
+  /**
+   * Removes the line whose turn it is from the round. Begins the next round if this one is over.
+   */
   #turn(): Line<T> {
     if (this.#round.length === 0) {
       const over = this.#round

@@ -33,7 +33,10 @@ const JOB = {
   boxesKeys: 13
 } as const
 
-/** The part of a job that is sent through the message port instead of the ring. */
+/**
+ * The part of a job that is sent through the message port instead of the ring (a "parcel",
+ * ring.ts).
+ */
 interface JobParcel {
   /** The ids of sources and sets of limits that the worker can discard. */
   readonly forgotten: readonly number[]
@@ -91,6 +94,7 @@ export class JobSender extends RingWriter<JobParcel> {
     })
   }
 
+  /** Whether the worker has this source code. */
   knows(hash: string): boolean {
     return this.#codes.has(hash)
   }
@@ -143,6 +147,7 @@ export class JobSender extends RingWriter<JobParcel> {
     return code
   }
 
+  /** Gives an id to code that the worker does not have yet. */
   #introduce({ hash, code: { length } }: MachineRequest): SentCode {
     const code = { number: this.#next++, microseconds: UNKNOWN_MICROSECONDS, handlers: [] }
     // The cache would refuse a larger entry, and the worker would never be told to forget it.

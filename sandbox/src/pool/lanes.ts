@@ -49,8 +49,8 @@ export class Lanes implements Executor {
       return this.#short.run(request, fairness, answer, workerId)
     const job = { request, fairness, answer, workerId }
     if (workerId !== undefined) return this.#resume(job)
-    // The next call of a slow object may be a short one, which must not wait in the long lane's
-    // queue.
+    // An object whose last run was long skips the short lane only if a long worker is idle. This
+    // call may be a short one, and must not wait in the long lane's queue.
     const wasLong = this.#lengths.get(fairness) === 'long' && this.#long.hasIdleWorker
     if (wasLong || isLarge(request)) this.#runLong(job)
     else this.#runShort(job, [request])
@@ -60,6 +60,7 @@ export class Lanes implements Executor {
     await Promise.all([this.#short.close(), this.#long.close()])
   }
 
+  /** Resumes or drops a suspended handler, in the lane that holds it. */
   #resume(job: Job): void {
     const { request } = job
     const { workerId = job.workerId, history } = this.#suspended.get(request.chain) ?? {}
@@ -68,6 +69,10 @@ export class Lanes implements Executor {
     else this.#runShort({ ...job, workerId }, [...history, request])
   }
 
+  /**
+   * Runs a job within the short lane's limits, and repeats it in the long lane if it exceeds them.
+   * @param history all requests of the handler so far, including this one
+   */
   #runShort(job: Job, history: MachineRequest[]): void {
     const { request, fairness, answer } = job
     const onReply: Job['answer'] = (reply, workerId) => {

@@ -71,7 +71,7 @@ export class LongPool {
 
   /**
    * Gives idle workers to queued jobs, and starts a worker for each further job that may run. Such
-   * a job stays queued until one is ready.
+   * a job stays queued until a worker is ready.
    */
   #dispatch(): void {
     const served = [...this.#running.values()]
@@ -140,6 +140,7 @@ export class LongPool {
     })
   }
 
+  /** Called by a slot when it may have room again, with the jobs that its worker has not run. */
   #requeue(jobs: readonly Job[]): void {
     for (const job of jobs) {
       const group = this.#running.get(job) as string

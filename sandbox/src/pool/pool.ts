@@ -21,8 +21,8 @@ import { Slot } from './slot.ts'
 const AFFINITY = 500
 
 /**
- * Has a pool test its workers after each loss (slot.ts), and report when none of them works, and
- * when one does again.
+ * With this, a pool tests its workers with the request `probe` whenever one was lost (slot.ts). It
+ * calls `onStalled(true)` when none of them works, and `onStalled(false)` when one does again.
  */
 export interface Supervision {
   readonly probe: MachineRequest
@@ -149,6 +149,9 @@ export class Pool implements Executor {
     return idlest
   }
 
+  /**
+   * Prefers a worker that has the job's code, unless it has much more to do than the idlest one.
+   */
   #slotFor(job: Job, idlest: Slot): Slot {
     if (idlest.knows(job.request.hash)) return idlest
     const home = this.#slots.find((slot) => slot.hasRoom && slot.knows(job.request.hash))

@@ -35,7 +35,7 @@ const FAILED = -1
 
 const DECISIONS: readonly (Decision | 'wait')[] = ['keep', 'refuse', 'wait']
 
-/** Flags of a reply: what changed, and whether the run is repeatable. */
+/** Flags of a reply: what changed, whether the run is repeatable, and `hasReadClock`. */
 const CHANGED = { state: 1, local: 2, repeatable: 4, clock: 8 } as const
 
 /** The length of a frame or a state that is not there. */
@@ -59,7 +59,7 @@ export class ReplySender extends RingWriter<ReplyParcel> {
   /**
    * @param withHandlers whether to include the code's handler names, which the caller's thread does
    *   not have yet
-   * @returns whether it has included them
+   * @returns whether the names were included. They are not if every event has failed
    */
   send(first: MachineReply, withHandlers: boolean, unchanged?: KeptHeap): boolean {
     const replies = [first, ...(first.following ?? [])]

@@ -18,7 +18,10 @@ import { ringMemory } from './ring.ts'
 import { type AnswerEnds, sendAnswer } from './row-channel.ts'
 import { cpuTimes, Watchdog } from './watchdog.ts'
 
-/** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
+/**
+ * Tells the pool that there may be room for more jobs. The pool must queue the given jobs again, in
+ * order: the worker has not run them.
+ */
 type Requeue = (jobs: readonly Job[]) => void
 
 interface DispatchedJob {
@@ -226,6 +229,7 @@ export class Slot {
     )
   }
 
+  /** Reads all replies that the worker has written, and answers their jobs. */
   #receive(): void {
     const replies = this.#replies
     replies.rearm()
@@ -245,11 +249,12 @@ export class Slot {
     const hasReturnedAll = this.#returned.length > 0 && this.#dispatched.length === 0
     if (hasReturnedAll) this.#round++
     this.#requeue(hasReturnedAll ? this.#takeAll() : [])
-    // The watchdog also polls during the start, when queued jobs may be all that keeps the process
-    // alive.
+    // Only an idle worker lets the process exit. The watchdog also calls this method while the
+    // worker is starting, and that worker must keep the process alive for the queued jobs.
     if (this.isIdle) this.#worker?.unref()
   }
 
+  /** Serves a read of rows, for which the worker is waiting. */
   #exchange(ends: AnswerEnds, exchange: RowExchange): void {
     // The job that asks is the first one without a reply.
     this.#receive()
@@ -257,6 +262,7 @@ export class Slot {
     sendAnswer(ends, this.#dispatched.first!.job.request.rows!(exchange))
   }
 
+  /** Removes the oldest job from the worker's backlog. */
   #take(): DispatchedJob | undefined {
     const given = this.#dispatched.shift()
     this.ahead = this.#dispatched.length === 0 ? 0 : this.ahead - (given?.microseconds ?? 0)
@@ -276,12 +282,13 @@ export class Slot {
     const { limits, frame, code } = request
     const forInput = Math.floor(frame.length / INPUT.wallClockBytes)
     const forCode = Math.floor(code.length / INPUT.wallClockCharacters)
-    // A workflow with the bundler's marks may take many times the steps
+    // A workflow into which an earlier bundler has inserted calls may take many times the steps
     // (../old-data/marked-limits.ts).
     const forMarks = limits.isDeployed === true && hasWorkflowMarks(code) ? 4 : 0
     return limits.wallClockMs * (1 + forInput + forCode + forMarks)
   }
 
+  /** Called by the watchdog when the worker has not started, or has not answered, in time. */
   #stuck(afterMs: number): void {
     if (this.isStarting) {
       this.#die()

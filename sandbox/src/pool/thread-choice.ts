@@ -1,8 +1,8 @@
 // Chooses between the caller's thread and a worker for a job of deployed code, by the steps that
 // the object's recent events took. A worker gets it if
 //
-//   1. its events are long, or so many that they would hold this thread for 2 ms;
-//   2. its code takes too long to load in this thread, or has had too many attempts discarded; or
+//   1. the object's events are long, or so many that they would hold this thread for 2 ms;
+//   2. the code takes too long to load in this thread, or has had too many attempts discarded; or
 //   3. this thread is saturated, cores are free, other objects are busy too, and the job outweighs
 //      the cost of dispatching it. Only a share of such jobs goes, so that this thread and the
 //      workers both stay busy.
@@ -73,10 +73,15 @@ export class ThreadChoice {
   /** The estimated steps of each object's next event. */
   readonly #estimates = new LRUCache<string, { steps: number }>({ max: TRACKED_OBJECTS })
   /**
-   * The bucket for discarded attempts, by the hash of the code. False if the code does not load
-   * within an attempt's limits.
+   * By the hash of the code: a token bucket that is charged the steps of discarded attempts. While
+   * it is empty, the code is not attempted. False means that the code does not load within an
+   * attempt's limits, and is never attempted.
    */
   readonly #waste = new LRUCache<string, TokenBucket | false>({ max: ATTEMPT.resting })
+  /**
+   * The period in which the load is being measured. `isShared`: several objects have had jobs in
+   * it.
+   */
   #window: { readonly since: number; readonly cpu: number; object?: string; isShared: boolean }
   /**
    * The share of jobs that go to workers because of the load. Each job adds the share to `#owed`,
@@ -113,10 +118,12 @@ export class ThreadChoice {
     return false
   }
 
+  /** Whether the object's next event is expected to be short enough for this thread. */
   isShort(object: string): boolean {
     return (this.#estimates.get(object)?.steps ?? 0) <= EVENT_STEPS
   }
 
+  /** Updates the object's estimate with the steps of one event. */
   measured(object: string, steps: number): void {
     const known = this.#estimates.get(object)
     if (known !== undefined)

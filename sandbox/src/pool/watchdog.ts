@@ -2,21 +2,23 @@
 // which the process was suspended, or the caller's thread was busy, does not count against the
 // worker.
 //
-// A timeout has to be long enough for a worker that lacks CPU. A worker that is blocked uses none
-// at all, so it can be told from that one much sooner.
+// A timeout has to be long enough for a worker that lacks CPU. A worker that is blocked uses no CPU
+// at all, so the watchdog detects it much sooner, by the CPU time of the process.
 import { processMicros, threadMicros } from '@halley/clock'
 
 /** The longest interval between polls, in milliseconds. */
 const INTERVAL = 100
 
 /**
- * A worker is blocked if the threads beside the caller's are idle in this many windows in a row.
+ * A worker counts as blocked if all threads but the caller's are idle for this many windows of
+ * WINDOW_MS in a row.
  */
 const IDLE_WINDOWS = 3
 const WINDOW_MS = 1_000
 
 /**
- * A thread that can run gets more of a window than this, even beside a hundred others on its core.
+ * Less CPU time than this in a window counts as idle. A thread that can run gets more, even if it
+ * shares its core with a hundred others.
  */
 const IDLE_MICROS = 10_000
 
@@ -45,6 +47,7 @@ export class Watchdog {
   readonly #stuck: (afterMs: number) => void
   #timer: NodeJS.Timeout | undefined
   #progress: number | undefined
+  /** Milliseconds since the last progress, counted in polls. */
   #waited = 0
   readonly #cpuTimes: (() => CpuTimes) | undefined
   /** The CPU times at the start of the current window, and the value of `#waited` at its end. */
@@ -109,8 +112,8 @@ export class Watchdog {
     const times = this.#cpuTimes()
     this.#window = { ...times, until: this.#waited + WINDOW_MS }
     if (start === undefined) return
-    // The scheduler gives a worker that can run about as much as the caller's thread, or more. Far
-    // less than that is the work of V8's and libuv's helpers.
+    // A worker that can run gets at least about as much CPU time as the caller's thread. If the
+    // other threads have used far less, that was only V8's and libuv's helper threads.
     const isIdle = times.others - start.others < IDLE_MICROS + (times.own - start.own) / 4
     this.#idleWindows = isIdle ? this.#idleWindows + 1 : 0
   }

@@ -48,6 +48,8 @@ function lowerPriority(): void {
 }
 
 function work(machines: Machines): never {
+  // The duration of the jobs whose replies the caller's thread has not been notified of. Each adds
+  // at least 1, so 0 means that there are none.
   let unreportedMicros = 0
   // How often the backlog was returned. A job that was sent in an earlier round is handed back
   // without running.
@@ -93,8 +95,8 @@ function run(machines: Machines, { code, request, hasRows }: ReceivedJob): numbe
     waitedMs = 0
     const reply = machines.run(event)
     duration += reply.usage.microseconds
-    // Neither the wait for the caller's thread nor the time that other processes took says anything
-    // about the handler.
+    // The handler's time excludes its waits for rows from the caller's thread. It is also capped by
+    // this thread's CPU time, which excludes the time that other processes took.
     const elapsed = Math.max(0, reply.usage.microseconds - Math.round(1_000 * waitedMs))
     const microseconds = elapsed > TICK_MICROS ? Math.min(elapsed, cpuSince(cpuBefore)) : elapsed
     return microseconds === reply.usage.microseconds

@@ -19,7 +19,9 @@ const ENTRY_BYTES = 512
 /** Translating a smaller state takes less time than keeping it. */
 const SMALL_BYTES = 256
 
-/** A reply is needed again at once, or never. */
+/**
+ * The size of the cache of replies. It is small, because a reply is needed again at once, or never.
+ */
 const REPLY_BYTES = 4 * 2 ** 20
 
 interface TranslatedReply extends Translated {
@@ -30,7 +32,7 @@ interface TranslatedReply extends Translated {
 const sizeCalculation = ({ cbor, message }: Translated) =>
   cbor.length + message.length + ENTRY_BYTES
 
-/** A reader adds to the `starts` of its position. */
+/** A reader appends to the `starts` of its position, so the cache must not share that array. */
 const copyOfPosition = (position: Position): Position => ({
   ...position,
   starts: position.starts.slice()
@@ -47,6 +49,7 @@ export class TranslationCache {
     this.#states = new LRUCache({ maxSize: maxBytes, sizeCalculation })
   }
 
+  /** Whether the state is large enough to be cached. */
   keeps(cbor: Uint8Array): boolean {
     return cbor.length >= SMALL_BYTES
   }

@@ -35,6 +35,7 @@ const fewSlots = new Array<Name | undefined>(16)
  */
 const MAX_PROBES = 64
 
+/** The tags of the values that JavaScript compares by identity. */
 const OBJECT_TAGS: ReadonlySet<number> = new Set([
   TAG.object,
   TAG.array,
@@ -225,6 +226,7 @@ class Translation {
       if (name !== undefined) this.#slots[this.#slotOf(name.hash, name.start, name.length)] = name
   }
 
+  /** Translates a value with a CBOR tag: a big integer, a Date, a Set or a Map. */
   #tagged(tag: number, depth: number): void {
     if (tag === CBOR_TAG.bigint || tag === CBOR_TAG.negativeBigint)
       this.#bigint(tag === CBOR_TAG.negativeBigint)
@@ -245,6 +247,7 @@ class Translation {
     writeNumber(time)
   }
 
+  /** Translates a Map or a Set. One that repeats a key is unusual. */
   #collection(isMap: boolean, depth: number): void {
     const size = this.#expect(isMap ? MAJOR.map : MAJOR.array)
     if (size > this.#input.bytes.length) throw UNUSUAL

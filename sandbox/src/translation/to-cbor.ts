@@ -44,8 +44,8 @@ export function toCbor(message: Uint8Array, maxBytes: number): Translated | unde
 
 /**
  * Translates one item of a message, which may be any value.
- * @returns the item and the position behind it; undefined if it is unusual, or takes more than
- *   `maxBytes`
+ * @returns the item in CBOR, and the position after it; undefined if it is unusual, or takes more
+ *   than `maxBytes`
  */
 export function itemToCbor(
   message: Uint8Array,
@@ -115,6 +115,7 @@ class Translation {
     return [this.#translated(), { at: this.#input.at, starts: earlier, next: this.#next }]
   }
 
+  /** Reads the start of the message: its version and its table of property names. */
   #begin(): void {
     names.length = out.length = 0
     if (this.#input.byte() !== VERSION) throw UNUSUAL
@@ -128,6 +129,7 @@ class Translation {
     return copyOf(out.bytes, 0, out.length)
   }
 
+  /** Translates the next name of the table. An array index or `__proto__` there is unusual. */
   #name(): void {
     const start = names.length
     this.#text(names)

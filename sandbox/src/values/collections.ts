@@ -10,8 +10,8 @@ import { TAG } from './format.ts'
 import { VALUE_DEPTH, type Value } from './value.ts'
 
 /**
- * @param message one that was encoded or checked here, so it is well-formed and not nested too
- *   deeply
+ * @param message a message that the sandbox has encoded or checked, so it is well-formed and not
+ *   nested too deeply
  */
 export function withArrays(message: Uint8Array): {
   readonly bytes: Uint8Array
@@ -21,6 +21,9 @@ export function withArrays(message: Uint8Array): {
   const cursor = new Cursor(bytes, 1)
   const names = Array.from({ length: cursor.unsigned() }, () => cursor.text())
 
+  /**
+   * The plan for the properties of an object (`isNamed`), or for the items of an array, Map or Set.
+   */
   function planOfParts(isNamed: boolean): readonly Value[] {
     let plan: Value[] | undefined
     for (let count = cursor.unsigned(), index = 0; index < count; index++) {
@@ -40,6 +43,10 @@ export function withArrays(message: Uint8Array): {
     return plan ?? NOTHING
   }
 
+  /**
+   * Reads past the next value and returns its plan. The tag of a Map or Set is overwritten with
+   * that of an array.
+   */
   function planOfNext(): readonly Value[] {
     switch (cursor.byte()) {
       case TAG.object:

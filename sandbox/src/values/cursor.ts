@@ -24,6 +24,7 @@ export class Cursor {
     return this.bytes[this.at++]!
   }
 
+  /** An unsigned integer in LEB128. */
   unsigned(): number {
     let value = 0
     let scale = 1
@@ -53,6 +54,7 @@ export class Cursor {
     return start
   }
 
+  /** A text in QuickJS's format: twice its length, plus 1 if it is UTF-16, and then its units. */
   text(): string {
     const head = this.unsigned()
     const length = Math.floor(head / 2)

@@ -20,7 +20,9 @@ import {
   wellFormedName
 } from './value.ts'
 
-/** Where a reader is in a message, so that another one can take over. */
+/**
+ * Where a reader is in a message, so that the translation to CBOR can read an item in its place.
+ */
 export interface Position {
   readonly at: number
   /** Where each object starts, by the number that references use. */
@@ -37,8 +39,9 @@ export class ValueReader {
   readonly #names: string[] = []
   readonly #build: CollectionBuilder
   // Where each object starts, in the order in which they were written, and whether it is still
-  // open. The outer array is the first. The arrays begin with room for a second object, since most
-  // messages have two, and growing an array allocates sixteen more slots.
+  // open, which means that its end has not been read yet. The outer array is the first. The arrays
+  // begin with room for a second object, since most messages have two, and growing an array
+  // allocates sixteen more slots.
   #starts: number[]
   readonly #open = [true, true]
   #next = 1
@@ -70,8 +73,8 @@ export class ValueReader {
   }
 
   /**
-   * An estimate of the last item's size (size.ts), which is at least this and at most ten times
-   * this. Undefined properties count, too.
+   * An estimate of the last item's size (size.ts). The real size is between one and ten times the
+   * estimate. Undefined properties count, too.
    */
   get spent(): number {
     return this.#spent
@@ -118,12 +121,14 @@ export class ValueReader {
     return this.#cursor.text().toWellFormed()
   }
 
+  /** Records that an object starts at this offset, and returns its number for references. */
   #note(at: number): number {
     this.#starts[this.#next] = at
     this.#open[this.#next] = true
     return this.#next++
   }
 
+  /** Adds to the item's estimated size. @throws SizeError above the limit */
   #spend(bytes: number): void {
     this.#spent += bytes
     if (this.#spent <= this.#max) return

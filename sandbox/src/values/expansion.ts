@@ -6,13 +6,18 @@ import { TAG } from './format.ts'
 import type { Outline } from './outline.ts'
 import { COLLECTION_TAG_BYTES, encodedSize, head } from './size.ts'
 
-/** A cycle adds nothing, and a big integer may be counted a byte short. */
+/**
+ * The size of each item. A reference that closes a cycle counts as 0, and a big integer may be
+ * counted a byte short.
+ */
 export function expandedSizes({ bytes }: Outline): number[] {
   const cursor = new Cursor(bytes, 1)
   const names = Array.from({ length: cursor.unsigned() }, () => encodedSize(cursor.text()))
-  // By the number that references use. The message's own array is the first object.
+  // The size of each object so far, by the number that references use. The message's own array is
+  // the first object.
   const sizes = [0]
 
+  /** Reads past the next value, and returns its size. */
   function next(): number {
     const tag = cursor.byte()
     switch (tag) {

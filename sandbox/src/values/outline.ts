@@ -8,13 +8,14 @@
 //   Uint8Array   tag · kind · length · offset · a back reference, or a buffer: tag · length ·
 //                maximal length · the bytes
 //
-// The interpreter can serialise more than our values, and the walk refuses all of that. Of the
-// other kinds, boxed primitives, buffers and other typed arrays can occur in an outcome; bytecode,
-// modules, templates and shared buffers are never written. The serialiser itself refuses functions,
-// symbols, proxies, accessors, errors and so on. Unknown tags are refused, never skipped.
+// The interpreter can serialise more kinds of data than value.ts allows, and this file refuses them
+// all. Of the other kinds, boxed primitives, buffers and other typed arrays can occur in an
+// outcome; bytecode, modules, templates and shared buffers are never written. The serialiser itself
+// refuses functions, symbols, proxies, accessors, errors and so on. Unknown tags are refused, never
+// skipped.
 //
-// The walk is linear in the bytes. It does not follow back references: the decoder, which expands
-// them, counts their size (decode.ts).
+// The check is one pass over the bytes (`Walk`). It does not follow back references: the decoder,
+// which expands them, counts their size (decode.ts).
 import { FIXED_LENGTH, TAG, UINT8_ARRAY } from './format.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from './value.ts'
 
@@ -51,7 +52,7 @@ export function mayHaveMarks(bytes: Uint8Array): boolean {
   return bytes.lastIndexOf(0x23, bodyStart(bytes)) >= 0
 }
 
-/** Where the first so many property names of a message end. */
+/** The offset at which the first `count` property names of a message end. */
 export function endOfNames(bytes: Uint8Array, count: number): number {
   let at = endOfUnsigned(bytes, 1)
   for (let left = Math.min(count, unsignedAt(bytes, 1)); left > 0 && at < bytes.length; left--)
@@ -79,8 +80,9 @@ function endOfText(bytes: Uint8Array, start: number): number {
   return endOfUnsigned(bytes, start) + (head % 2 === 1 ? head - 1 : head / 2)
 }
 
-// How many values are left at each level that is open, and whether each of them has a name. Walks
-// are synchronous, so they share these.
+// The stack of the containers that are being read. For each: how many of its values are left, and
+// whether it is an object, whose values have names. Walks are synchronous, so they share these
+// arrays.
 const left = new Float64Array(VALUE_DEPTH + 1)
 const keyed = new Uint8Array(VALUE_DEPTH + 1)
 
@@ -220,6 +222,7 @@ class Walk implements Outline {
       .isWellFormed()
   }
 
+  /** Skips a typed array and its buffer. Only a Uint8Array of fixed length is valid. */
   #view(): boolean {
     if (this.bytes[this.at++] !== UINT8_ARRAY) return false
     this.unsigned()

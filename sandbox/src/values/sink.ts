@@ -131,7 +131,10 @@ export class Sink {
 
 const head = new Sink(16)
 
-/** A message in memory of its own. @param count how many property names `names` has */
+/**
+ * Joins a table of property names and a body into a message (format.ts), in a new buffer.
+ * @param count how many property names `names` has
+ */
 export function messageOf(count: number, names: Sink, body: Sink): Uint8Array {
   head.length = 0
   head.byte(VERSION)

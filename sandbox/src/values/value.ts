@@ -63,13 +63,18 @@ export class SizeError extends Error {
 }
 
 /**
- * Thrown from any depth of a walk or a translation, to abandon a value that it does not support.
+ * Thrown when code that supports only the usual kinds of value meets another kind, or an invalid
+ * one. Such code is the translation to and from CBOR (../translation/), and the readers of the
+ * interpreter's heap (../machine/footprint.ts, ../machine/collections.ts). It is a signal for
+ * `unlessUnusual`, and never reaches a user.
  */
 export const UNUSUAL = new Error('the value is not supported here')
 
 /**
- * The result of a walk or a translation, or undefined if it was abandoned. A ValueError means that
- * its input ends early.
+ * Returns the result of `walk`, or undefined if it has thrown UNUSUAL. The caller then falls back
+ * on slower, general code, which either handles the value or says what is wrong with it.
+ *
+ * A ValueError has the same effect. `Cursor` (cursor.ts) throws one when the bytes end too early.
  */
 export function unlessUnusual<T>(walk: () => T): T | undefined {
   try {

@@ -164,10 +164,12 @@ function chunkSize(pointer: number): number[] {
   ]
 }
 
+/** Raises the meter `heapTop` to the end of the chunk, if that is higher. */
 function noteTop(pointer: number, chunk: number): number[] {
   return noteGreatest('heapTop', [...get(pointer), ...get(chunk), OP.i32Add])
 }
 
+/** meter = max(meter, value) */
 function noteGreatest(meter: Meter, value: number[]): number[] {
   const greatest = meterIndex(meter)
   return [
@@ -176,7 +178,7 @@ function noteGreatest(meter: Meter, value: number[]): number[] {
   ]
 }
 
-// Sets the total, and the interpreter's own.
+// Sets the meter `memory`, and the interpreter's own count of allocated bytes.
 function setTotal(value: number[]): number[] {
   return [
     ...[...value, OP.globalSet, ...meterIndex('memory')],

@@ -76,6 +76,7 @@ export function coverage(
   return { sites: [probe, ...walk(code, body, callee, dispatch, 1).sites], certain: true }
 }
 
+/** A block, loop or `if` that is open at the current instruction, and that a branch may target. */
 interface Label {
   readonly kind: 'block' | 'loop' | 'if'
   /** The number of scopes that are open inside this block. */
@@ -88,6 +89,10 @@ interface Label {
   calls: boolean
 }
 
+/**
+ * The pass over the function's instructions. `depth` is the number of open scopes.
+ * @param coveredAtEntry 1 if the function has a probe at its entry
+ */
 function walk(
   code: Code,
   body: FunctionCode,
@@ -114,10 +119,12 @@ function walk(
   const target = (label: number) => labels[labels.length - 1 - label]!
   const goesBackUncovered = (label: number) =>
     target(label).kind === 'loop' && covered < target(label).depth
+  // Records a forward branch to the end of a block.
   const leave = (label: number) => {
     const { kind, joined } = target(label)
     if (kind !== 'loop') target(label).joined = Math.min(joined, covered)
   }
+  // Places a probe on a branch that goes back to a loop's header.
   const pass = (at: number, place: ProbeSite['place'], label: number) => {
     sites.push({ at, place, steps: target(label).calls ? STEPS.passWithCalls : STEPS.pass })
   }

@@ -46,6 +46,9 @@ export function dispatchSite(code: Code, opcodes: number): DispatchSite {
 
 const FETCH: readonly number[] = [OP.localGet, OP.i32Load8u, OP.localTee, OP.i32Const, OP.i32Sub]
 
+/**
+ * Checks that FETCH precedes the br_table at `at`, and returns the local with the program counter.
+ */
 function fetchBefore(code: Code, first: number, at: number): number {
   const from = at - FETCH.length
   const isFetch =

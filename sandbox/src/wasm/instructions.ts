@@ -55,6 +55,7 @@ export function isBulk(operand: number): boolean {
   return operand === BULK.memoryCopy || operand === BULK.memoryFill
 }
 
+/** The type of a block without a result. The four value types follow. */
 export const EMPTY = 0x40
 export const I32 = 0x7f
 export const I64 = 0x7e
@@ -108,6 +109,7 @@ export function readOperand(reader: Reader, opcode: number): number {
   return operand
 }
 
+/** The opcodes that are followed by one index. */
 const INDEXED = flags([
   OP.br,
   OP.brIf,
@@ -119,8 +121,8 @@ const INDEXED = flags([
   OP.globalSet
 ])
 
-// unreachable, nop, else, end, return, drop, select, and the numeric instructions up to the sign
-// extensions.
+// The opcodes without immediates: unreachable, nop, else, end, return, drop, select, and the
+// numeric instructions up to the sign extensions.
 const BARE = flags([0x00, 0x01, 0x05, 0x0b, 0x0f, 0x1a, 0x1b, ...range(0x45, 0xc4)])
 
 // A table of opcodes: faster than a set, and every instruction of the binary is looked up.

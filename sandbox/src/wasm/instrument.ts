@@ -50,8 +50,8 @@ export interface ProbeCounts {
   bulk: number
   stack: number
   /**
-   * Dirty marks: `before` an instruction for stores whose address is in a local, and `alone` with
-   * each other store.
+   * Dirty marks. Stores whose address is in a local share one, and each other store has its own
+   * (marks.ts).
    */
   marks: number
 }

@@ -9,10 +9,10 @@
 //     local.get 3   i32.const 2   i32.store 4
 //     mark (local 3)                             one mark for both, before the next branch or call
 //
-// So a mark may be missing after a trap, and then everything is restored (machine/image.ts). The
-// same holds if the table was written to. No code of the interpreter does that, but a bug in it
-// might let a program do it. Marks come after their stores, so the last store into the table leaves
-// a mark that belongs to the table itself.
+// A mark is set after its stores, so it may be missing after a trap. Then all memory is restored
+// (../machine/image.ts). All memory is also restored if a store has hit the table. No code of the
+// interpreter writes there, but a bug in it might let a program erase marks. That is detected,
+// because the last such store is followed by a mark for a block of the table itself.
 import { s32, u32 } from './bytes.ts'
 import type { Code, FunctionCode } from './code.ts'
 import {
@@ -70,8 +70,9 @@ interface Marked {
 }
 
 /**
- * Finds the local behind each store's address. Stores in the function's own frame are left out: the
- * stack is cleared up to its lowest pointer.
+ * Decides where a function's stores are marked, by finding the local that holds each store's
+ * address. Stores in the function's own frame are left out: the stack is cleared up to its lowest
+ * pointer.
  */
 export function markSites(code: Code, body: FunctionCode): MarkSites {
   const frame = frameOf(code, body)
@@ -139,6 +140,7 @@ function isStore(opcode: number): boolean {
   return opcode >= OP.i32Store && opcode < OP.i32Store + STORES.length
 }
 
+/** Whether one mark, at the offset `min`, covers all stores with offsets from `min` to `max`. */
 function isCovered(min: number, max: number): boolean {
   return max + LARGEST_STORE - min <= MARKS.beyond
 }
@@ -183,6 +185,7 @@ export function markedStore(locals: StoreLocals, store: Uint8Array, offset: numb
   ]
 }
 
+/** The code that marks the block of an address. */
 export function mark({ local, offset }: Marked): number[] {
   return markAt([
     OP.localGet,

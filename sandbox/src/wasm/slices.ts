@@ -1,5 +1,6 @@
 // Cooperative time slicing for long computations. The work is a generator that yields where it can
-// be interrupted, and its caller decides whether to pause there.
+// be interrupted, and its caller decides whether to pause there. The rewriter (rewrite.ts) uses
+// this, so that it does not block a node's event loop.
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'

@@ -33,8 +33,8 @@ const ENTER: readonly number[] = [OP.globalGet, OP.i32Const, OP.i32Sub, OP.local
 const RESTORE: readonly number[] = [OP.localGet, OP.i32Const, OP.i32Add]
 
 /**
- * The frame that is set up before the function's first branch or block, and therefore on every
- * path.
+ * The function's frame. Undefined unless it is set up before the first branch, block or call, and
+ * therefore on every path, and its local is never written again.
  */
 export function frameOf(code: Code, body: FunctionCode): Frame | undefined {
   let entered = body.first

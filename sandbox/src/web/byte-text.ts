@@ -2,7 +2,10 @@
 // and FromHex of ECMAScript. It does not use the host's own methods: V8 departs from the standard
 // once a target is full, and all nodes have to agree, whatever their version.
 
-/** The bytes before the end, the limit or the first error, and how many characters they took. */
+/**
+ * The decoded bytes, and how many characters were read for them. Decoding stops at the end of the
+ * text, after `room` bytes, or at the first error.
+ */
 export type Decoded = [bytes: Uint8Array, read: number, error: string | null]
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789'
@@ -41,7 +44,7 @@ export function fromBase64(
   const bytes = new Uint8Array(Math.min(room, text.length))
   let written = 0
   let read = 0
-  // A chunk is up to four digits of six bits, which make one byte fewer.
+  // A chunk is up to four digits of six bits, and n digits make n - 1 bytes.
   let chunk = 0
   let length = 0
   const stop = (error: string | null = null): Decoded => [bytes.subarray(0, written), read, error]

@@ -17,14 +17,15 @@ const GROUPS = [
   [/\bURL(?:SearchParams)?\b/, 'url'],
   [/\bstructuredClone\b/, 'clone'],
   [/\bRefusal\b/, 'refusal'],
-  // Code that tests for `crypto` in order to use `crypto.subtle` must go on finding none.
+  // The name `crypto` alone does not install this group. Code that tests for `crypto` before it
+  // uses `crypto.subtle` would then find a `crypto` without `subtle`.
   [/\b(?:getRandomValues|randomUUID)\b/, 'random']
 ] as const
 
 /**
  * These groups would change what stored code means, so a bundle asks for them by name, in a comment
- * that the bundler writes (packages/dht/model/src/record/bundle.ts). Later ones may use earlier
- * ones.
+ * that the bundler writes (packages/dht/model/src/record/bundle.ts). They are installed in this
+ * order, and a group may use the ones before it.
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url', 'uint8array'],
@@ -76,8 +77,8 @@ export function globalsFor(code: string): Globals {
   if (groups.includes('events') && meaningOf(code).followsDom)
     groups.splice(groups.indexOf('events'), 0, 'dom')
   // The standard streams are a large library, so code that cannot tell the difference keeps the
-  // small ones. A workflow never does, because its runs may be resumed with code that mentions
-  // other names.
+  // small ones. A workflow always gets the standard ones, because its runs may be resumed with code
+  // that mentions other names.
   const hasStandardStreams =
     isStandard && groups.includes('streams') && (isWorkflow(code) || STREAM_NAMES.test(code))
   const installers = groups.flatMap((group) => {
@@ -92,8 +93,9 @@ export function globalsFor(code: string): Globals {
 }
 
 /**
- * The same globals and `crdt`. A bundle that imports the types finds them under a symbol, so it
- * leaves that name to its author.
+ * Adds the global `crdt`, for code that uses the name without importing it. A bundle that imports
+ * the types finds them under a symbol instead, so that its author may use the name `crdt` for
+ * something else.
  */
 export function withGlobalCrdt(globals: Globals): Globals {
   const types = globals.hasCrdt ? [] : [guestScript('crdt/main')]

@@ -73,6 +73,7 @@ export function intl([kind, key, method, operands]: readonly Value[], services: 
   return value === undefined ? {} : { value: value as Value }
 }
 
+/** Calls a method of a formatter, and charges for it. */
 function use(
   kind: Kind,
   key: string,
@@ -131,6 +132,10 @@ function segment(segmenter: Intl.Segmenter, text: string, spend: Services['spend
   return { starts, words }
 }
 
+/**
+ * For the method `parts`, all properties of the locale. Otherwise the result of its method
+ * `get<name>`, such as `getWeekInfo`.
+ */
 function ofLocale(
   locale: Intl.Locale,
   method: string,

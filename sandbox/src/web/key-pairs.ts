@@ -18,6 +18,7 @@ import { type Services, SMALL_ORDER_STEPS } from './services.ts'
 
 type Spend = Services['spend']
 
+/** A kind of key: one elliptic curve, or RSA. `kty` is its key type in a JWK (JSON Web Key). */
 interface Family {
   readonly kty: string
   /** The AlgorithmIdentifier of its keys in DER, as hex. */
@@ -80,6 +81,7 @@ const RSA_SIGNATURE_STEPS = 600_000
  */
 const EXPONENT_BYTES = 4
 
+/** The fields of a JWK that hold numbers, in base64url. */
 const NUMBERS = ['x', 'y', 'n', 'e', 'd', 'p', 'q', 'dp', 'dq', 'qi']
 
 /** @returns the key as a JWK, and what its `algorithm` shows */
@@ -128,6 +130,7 @@ export function exportKey(request: CryptoRequest, spend: Spend): Uint8Array {
   return Buffer.concat(jwk.kty === 'EC' ? [Uint8Array.of(UNCOMPRESSED), ...point] : point)
 }
 
+/** The first byte of an elliptic curve's point that is written with both coordinates. */
 const UNCOMPRESSED = 4
 
 export function signWithPair(request: CryptoRequest, spend: Spend): Uint8Array {
@@ -156,6 +159,7 @@ export function verifyWithPair(request: CryptoRequest, spend: Spend): boolean {
   )
 }
 
+/** The hash and the key with its options, as `sign` and `verify` of Node.js take them. */
 function schemeOf(request: CryptoRequest, spend: Spend) {
   const [name, jwk] = [request.text('name'), request.object('material')]
   const key = keyOf(jwk, spend)
@@ -175,7 +179,7 @@ function keyOf(jwk: PlainObject, spend: Spend): KeyObject {
   return (jwk.d === undefined ? createPublicKey : createPrivateKey)({ key: jwk, format: 'jwk' })
 }
 
-/** The family of a JWK whose numbers are no longer than they should be. */
+/** The family of a JWK. @throws if it is unknown, or if a number in the key is too long */
 function checked(jwk: PlainObject): Family {
   const curve = jwk.kty === 'RSA' ? 'RSA' : String(jwk.crv)
   const family = Object.hasOwn(FAMILIES, curve) ? FAMILIES[curve] : undefined
@@ -198,6 +202,7 @@ function familyOf(curve: string): Family {
   throw new DOMException('ECDSA needs the namedCurve P-256, P-384 or P-521', 'NotSupportedError')
 }
 
+/** Reads a key in the format `raw`, `spki` or `pkcs8`. It must belong to the given family. */
 function decode(
   format: string,
   bytes: Uint8Array,

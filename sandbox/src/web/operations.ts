@@ -15,8 +15,8 @@ import { FAILURE_STEPS, type Services, settled } from './services.ts'
 import { subtle } from './subtle.ts'
 
 /**
- * Per character of a URL or query. Escaping may make nine of one, and the result holds each part up
- * to three times.
+ * Per character of a URL or query. Escaping may turn one character into nine, and the result holds
+ * each part up to three times.
  */
 export const URL_STEPS = 60
 /** Per pair of a query. */
@@ -149,8 +149,8 @@ export function isPair(pair: unknown): pair is [string, string] {
 const ENCODINGS = ['utf-8', 'utf-16le']
 
 /**
- * The text with its byte order mark, and how many bytes were read. A stream leaves an incomplete
- * character for the next chunk.
+ * Returns the text, which keeps any byte order mark, and how many bytes were read. A stream leaves
+ * an incomplete character for the next chunk.
  */
 function decode(bytes: Uint8Array, isUtf8: boolean, fatal: boolean, isStream: boolean): Value {
   const end = bytes.length - (isStream ? (isUtf8 ? incompleteUtf8 : incompleteUtf16)(bytes) : 0)
@@ -158,6 +158,7 @@ function decode(bytes: Uint8Array, isUtf8: boolean, fatal: boolean, isStream: bo
   return [decoder.decode(bytes.subarray(0, end)), end]
 }
 
+/** How many bytes at the end belong to a character that is not complete yet. */
 function incompleteUtf8(bytes: Uint8Array): number {
   for (let back = 1; back <= 3; back++) {
     const byte = bytes.at(-back) ?? 0
@@ -185,8 +186,9 @@ function partsOf(url: URL): Value {
   return Object.fromEntries(URL_PARTS.map((part) => [part, url[part]]))
 }
 
-// SHA-256 of the whole seed, in counter mode. Math.random is no source for this: it has 64 bits of
-// state, which its results reveal.
+// Random bytes are SHA-256 of the whole seed, in counter mode. `draw` numbers the handler's
+// requests for them. Math.random is no source for this: it has 64 bits of state, which its results
+// reveal.
 function randomBytes(length: number, draw: number, { spend, seed }: Services): Uint8Array {
   const count = Math.ceil(length / 32)
   spend(BLOCK_STEPS * count)

@@ -54,25 +54,28 @@ export interface Services {
 export const FAILURE_STEPS = 5_000
 
 /**
- * The further steps for an Ed25519 signature that has to be checked in JavaScript, which takes
- * 1.5 ms.
+ * The further steps for an Ed25519 signature that involves a point of small order. It has to be
+ * checked in JavaScript, which takes 1.5 ms.
  */
 export const SMALL_ORDER_STEPS = 500_000
 
-/** The result, or else the error as `{ error, message, isOfLibrary }`, for the script to throw. */
+/**
+ * Returns the result of `compute`. If that throws, returns `{ error, message, isOfLibrary }`, from
+ * which the guest code creates the error and throws it.
+ */
 export function settled(compute: () => Value, { spend }: Services): Value {
   try {
     return compute()
   } catch (thrown) {
-    // The steps have run out.
+    // A trap means that the steps have run out. It ends the handler.
     if (thrown instanceof WebAssembly.RuntimeError) throw thrown
     spend(FAILURE_STEPS)
     const { name, message, code } = thrown as Error & { code?: unknown }
     return {
       error: name === 'Error' ? 'OperationError' : name,
       message: message.slice(0, 256).toWellFormed(),
-      // Node.js gives its errors a code in text. Their classes are not those of the web's
-      // standards.
+      // Whether Node.js or OpenSSL has thrown the error. Their errors have a text as `code`, and do
+      // not have the classes that the web's standards require.
       isOfLibrary: typeof code === 'string'
     }
   }
