@@ -73,7 +73,10 @@ export function outcomeOf(
   }
 }
 
-/** The state after a finished handler. @throws ValueError, SizeError */
+/**
+ * The state after a finished handler.
+ * @throws ValueError, SizeError
+ */
 export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits: Limits): Value {
   if (frame === undefined || !stateChanged) return invocation.state ?? {}
   const reader = new ValueReader(splitMessages(frame).first, invocation.boxesKeys)
@@ -384,7 +387,10 @@ function withData(
   })
 }
 
-/** The host calls of a suspended handler. @throws ValueError, SizeError */
+/**
+ * The host calls of a suspended handler.
+ * @throws ValueError, SizeError
+ */
 export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
   const { first, second } = splitMessages(frame)
   const reader = new ValueReader(first)

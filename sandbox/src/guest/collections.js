@@ -31,7 +31,10 @@ const setOf = (items) => {
   return members
 }
 
-/** @param {Container} container @param {Plan} plan */
+/**
+ * @param {Container} container
+ * @param {Plan} plan
+ */
 const follow = (container, plan) => {
   for (let at = 0; at < plan.length; at += 3) {
     const key = /** @type {string | number} */ (plan[at])
@@ -46,7 +49,10 @@ const follow = (container, plan) => {
   }
 }
 
-/** @param {Container} message @param {[Plan]} plans */
+/**
+ * @param {Container} message
+ * @param {[Plan]} plans
+ */
 const build = (message, plans) => follow(message, plans[0])
 
 export default [build, [Date.prototype, Map.prototype, Set.prototype]]

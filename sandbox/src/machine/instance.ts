@@ -89,7 +89,10 @@ export interface Host {
 export interface HandlerHost {
   /** Returns a pointer to a value, or 0 for undefined. */
   rows(operands: number): number
-  /** Records a log line. @param line points to a string */
+  /**
+   * Records a log line.
+   * @param line points to a string
+   */
   log(line: number): void
   /**
    * Copies the data of an action or a call out of the heap, and returns the copy's index

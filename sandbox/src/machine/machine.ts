@@ -239,7 +239,10 @@ export class Machine {
     return part
   }
 
-  /** The reply for a run that an exception has ended. @param stopped the exception */
+  /**
+   * The reply for a run that an exception has ended.
+   * @param stopped the exception
+   */
   #stopped(
     stopped: unknown,
     handler: string,

@@ -125,7 +125,10 @@ export class RowAccess {
     return meter.receive(message, () => deserialise(interpreter, message))
   }
 
-  /** Reads the call's operands, and carries it out. @param length the bytes of the operands */
+  /**
+   * Reads the call's operands, and carries it out.
+   * @param length the bytes of the operands
+   */
   #run(interpreter: Interpreter, reader: ValueReader, length: number): Value | undefined {
     spend(interpreter, length)
     const next = (name: string): Value | undefined => {

@@ -56,7 +56,10 @@ export class Pool implements Executor {
       Array.from({ length: workers }, () => new Slot(module, requeue, false, probing))
   }
 
-  /** A pool whose workers are ready. @throws if a worker fails to start */
+  /**
+   * A pool whose workers are ready.
+   * @throws if a worker fails to start
+   */
   static async start(module: Promise<WebAssembly.Module>, workers: number): Promise<Pool> {
     const pool = new Pool(module, workers)
     pool.#startWorkers()

@@ -66,7 +66,10 @@ export class TranslationCache {
     return message
   }
 
-  /** Like `itemToCbor`. @param from where the reply begins in the message */
+  /**
+   * Like `itemToCbor`.
+   * @param from where the reply begins in the message
+   */
   replyOf(
     object: string,
     message: Uint8Array,

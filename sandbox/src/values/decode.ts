@@ -115,7 +115,10 @@ export class ValueReader {
     return this.#value(0)
   }
 
-  /** The next item, which must be a string. Lone surrogates are replaced. @throws ValueError */
+  /**
+   * The next item, which must be a string. Lone surrogates are replaced.
+   * @throws ValueError
+   */
   text(): string {
     if (this.#cursor.byte() !== TAG.text) throw new ValueError('a text', 'is something else')
     return this.#cursor.text().toWellFormed()
@@ -128,7 +131,10 @@ export class ValueReader {
     return this.#next++
   }
 
-  /** Adds to the item's estimated size. @throws SizeError above the limit */
+  /**
+   * Adds to the item's estimated size.
+   * @throws SizeError above the limit
+   */
   #spend(bytes: number): void {
     this.#spent += bytes
     if (this.#spent <= this.#max) return

@@ -116,7 +116,10 @@ const MESSAGES = {
   }
 }
 
-/** Returns the messages that `writeAll` writes. @throws ValueError, SizeError */
+/**
+ * Returns the messages that `writeAll` writes.
+ * @throws ValueError, SizeError
+ */
 export function encode<Given>(
   writeAll: (messages: Messages, given: Given) => void,
   given: Given

@@ -168,7 +168,10 @@ export function storeLocals(first: number): StoreLocals {
 // i64.store32
 const STORES = ['i32', 'i64', 'f32', 'f64', 'i32', 'i32', 'i64', 'i64', 'i64'] as const
 
-/** A store that is marked alone. @param offset what the instruction adds to its address */
+/**
+ * A store that is marked alone.
+ * @param offset what the instruction adds to its address
+ */
 export function markedStore(locals: StoreLocals, store: Uint8Array, offset: number): number[] {
   const value = u32(locals[STORES[store[0]! - OP.i32Store]!])
   return [

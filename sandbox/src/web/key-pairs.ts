@@ -179,7 +179,10 @@ function keyOf(jwk: PlainObject, spend: Spend): KeyObject {
   return (jwk.d === undefined ? createPublicKey : createPrivateKey)({ key: jwk, format: 'jwk' })
 }
 
-/** The family of a JWK. @throws if it is unknown, or if a number in the key is too long */
+/**
+ * The family of a JWK.
+ * @throws if it is unknown, or if a number in the key is too long
+ */
 function checked(jwk: PlainObject): Family {
   const curve = jwk.kty === 'RSA' ? 'RSA' : String(jwk.crv)
   const family = Object.hasOwn(FAMILIES, curve) ? FAMILIES[curve] : undefined

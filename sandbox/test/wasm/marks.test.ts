@@ -15,7 +15,10 @@ const RESTING = 4096
 /** The table has to fit. */
 const PAGES = (MARKS.table + MARKS.tableBytes) / 65_536
 
-/** Runs a function. @returns the memory, and the lowest stack pointer */
+/**
+ * Runs a function.
+ * @returns the memory, and the lowest stack pointer
+ */
 function run(code: string): { readonly memory: Uint8Array; readonly low: number } {
   const { module } = runUnsliced(rewrite(assemble([{ code, locals: 3 }]), TEST_LAYOUT))
   const memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES })

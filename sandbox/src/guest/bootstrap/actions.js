@@ -47,7 +47,10 @@ export const report = (action) => {
   define(actions, actions.length, action, true, true)
 }
 
-/** Takes back the event's actions of this type. @param {string} type */
+/**
+ * Takes back the event's actions of this type.
+ * @param {string} type
+ */
 export const withdraw = (type) => {
   const all = /** @type {{ type: string }[]} */ (actions ?? [])
   actions = undefined
@@ -64,7 +67,9 @@ export const aroundCopies = (around) => {
 /**
  * Fixes a value as it is now, so that later changes do not affect an action. Returns a valid
  * primitive itself, or else [the index of a copy on the host].
- * @param {unknown} value @param {string} name for errors @param {boolean} [isOfCall]
+ * @param {unknown} value
+ * @param {string} name for errors
+ * @param {boolean} [isOfCall]
  */
 export const snapshot = (value, name, isOfCall) => {
   // `value - value` is 0 only for a finite number.
@@ -104,8 +109,8 @@ export const log = (line) => {
 }
 
 /**
- * Runs the task, and discards what it gives to `log`. @type {<Result>(task: () => Result) =>
- * Result}
+ * Runs the task, and discards what it gives to `log`.
+ * @type {<Result>(task: () => Result) => Result}
  */
 export const quietly = (task) => {
   const before = lines

@@ -37,7 +37,10 @@ const bindFunction = Function.prototype.bind
 for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 'take'])) {
   const native = Iterator.prototype[name]
   const { [name]: helper } = {
-    /** @this {Iterator<unknown>} @param {unknown} argument */
+    /**
+     * @this {Iterator<unknown>}
+     * @param {unknown} argument
+     */
     [name](argument) {
       const close = () => {
         this.return?.()
@@ -54,7 +57,10 @@ for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 't
 /** A TypeError with a code. */
 export const Failure = /** @type {new (message: string, code?: string) => TypeError} */ (
   /** @type {unknown} */ (
-    /** @param {string} message @param {string} [code] */
+    /**
+     * @param {string} message
+     * @param {string} [code]
+     */
     function (message, code) {
       const failure = new NativeTypeError(message)
       define(failure, 'code', code === undefined ? 'ARGUMENT_INVALID' : code, true, true)

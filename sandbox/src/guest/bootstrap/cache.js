@@ -8,7 +8,10 @@ import { exempt } from './host.js'
 const cache = create(null)
 export let hasUsedCache = false
 
-/** @param {string} what @param {unknown} name */
+/**
+ * @param {string} what
+ * @param {unknown} name
+ */
 const useCache = (what, name) => {
   if (loading) impure(what)
   if (typeof name !== 'string') throw new Failure(what + ' needs a name, which is text')

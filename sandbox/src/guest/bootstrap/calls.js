@@ -22,8 +22,9 @@ const NEEDS_NODES = ` takes nodes as an array of at most ${MAX_NODES} ids, or of
 let requests
 
 /**
- * The resolvers of the pending calls, by their ids. @type {Record<number, { __proto__: null,
- * resolve(value: unknown): void, reject(error: Error): void }>}
+ * The resolvers of the pending calls, by their ids.
+ * @type {Record<number, { __proto__: null, resolve(value: unknown): void, reject(error: Error):
+ *   void }>}
  */
 const waiting = create(null)
 
@@ -68,7 +69,10 @@ const askWithoutKey = (type, first, second, third) => {
 
 /** @typedef {ArrayLike<string | { id?: unknown }>} Nodes */
 
-/** @param {string} what @param {Nodes} nodes */
+/**
+ * @param {string} what
+ * @param {Nodes} nodes
+ */
 const nodeIds = (what, nodes) => {
   // Anything but an array is refused like one that is too long.
   const length = isArray(nodes) ? nodes.length : 65536
@@ -111,7 +115,8 @@ export const callMethods = {
 
 /**
  * `comet.object` and `comet.queries`. Only a bundle that asks for them has them
- * (../web/reads.js). @type {Reads | undefined}
+ * (../web/reads.js).
+ * @type {Reads | undefined}
  */
 export let reads
 

@@ -3,8 +3,9 @@ import { apply, NativeError, NativeString, slice } from './built-ins.js'
 import { MAX_TEXT } from './host.js'
 
 /**
- * A property of an error as text, or '' if its getter or the conversion throws. @param
- * {Partial<Error>} object @param {keyof Error} name
+ * A property of an error as text, or '' if its getter or the conversion throws.
+ * @param {Partial<Error>} object
+ * @param {keyof Error} name
  */
 const read = (object, name) => {
   try {

@@ -7,7 +7,10 @@ import { coordinates, withholdLocal } from './host.js'
 
 /** Whether the module's top level runs. */
 export let loading = true
-/** Why the code must be deterministic, or false if it need not be. @type {Purity} */
+/**
+ * Why the code must be deterministic, or false if it need not be.
+ * @type {Purity}
+ */
 export let pure = 'load'
 /** @type {string | undefined} */
 export let key
@@ -20,7 +23,8 @@ let places
 let refusalListener
 
 /**
- * Has the listener called before each further refusal of this event. @param {() => void} listener
+ * Has the listener called before each further refusal of this event.
+ * @param {() => void} listener
  */
 export const onRefusal = (listener) => {
   refusalListener = listener

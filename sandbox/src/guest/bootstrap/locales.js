@@ -47,7 +47,8 @@ const checkLocale = (name, locales, options) => {
 
 /**
  * Refuses the four languages with their own rules for letter case. All others convert case
- * alike. @type {Check}
+ * alike.
+ * @type {Check}
  */
 const checkCase = (name, locales) => {
   const language = apply(slice, NativeString(locales) + '-', [0, 3])
@@ -64,7 +65,11 @@ const guard = (prototype, name, check) => {
   define(
     prototype,
     name,
-    /** @this {unknown} @param {unknown} locales @param {object} [options] */
+    /**
+     * @this {unknown}
+     * @param {unknown} locales
+     * @param {object} [options]
+     */
     function (locales, options) {
       check(name, locales, options)
       return apply(native, this, [])
@@ -89,7 +94,12 @@ export const guardComparison = () => {
   define(
     String.prototype,
     'localeCompare',
-    /** @this {unknown} @param {unknown} other @param {unknown} locales @param {object} [options] */
+    /**
+     * @this {unknown}
+     * @param {unknown} other
+     * @param {unknown} locales
+     * @param {object} [options]
+     */
     function (other, locales, options) {
       if (options !== undefined || locales !== 'en') checkLocale('localeCompare', locales, options)
       return apply(native, this, [other])

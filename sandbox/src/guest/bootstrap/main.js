@@ -34,7 +34,8 @@ import { examine } from './values.js'
 
 /**
  * The event's output, apart from the state. A class's hidden record of its migrations is hidden
- * again, after `wrap`. @param {unknown} reply
+ * again, after `wrap`.
+ * @param {unknown} reply
  */
 const collect = (reply) => {
   if (hasProgress) showProgress(false)
@@ -50,7 +51,8 @@ const collect = (reply) => {
  * The state, ready to be serialised, including private fields and the hidden record of a class's
  * migrations (object.js). If the instance has no private fields, its names are checked only in a
  * second call, which the host makes if it finds a `#` among them.
- * @param {unknown} state @param {boolean} [isFirstCall]
+ * @param {unknown} state
+ * @param {boolean} [isFirstCall]
  */
 const wrap = (state, isFirstCall = true) => {
   if (hasProgress) showProgress(true)

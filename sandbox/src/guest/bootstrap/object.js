@@ -36,7 +36,10 @@ const REFUSES_OPTIONS = /** @type {PropertyKey} */ (Symbol.for('halley.refusesOp
 /** A compiled class lists its private fields under this key (privates.js). */
 const PRIVATES = /** @type {PropertyKey} */ (Symbol.for('halley.privates'))
 
-/** The prototype of a compiled class. Undefined for any other object. @type {Fields | undefined} */
+/**
+ * The prototype of a compiled class. Undefined for any other object.
+ * @type {Fields | undefined}
+ */
 export let inherited
 /**
  * Whether the host warns when a stored instance loses methods or private fields, and fails the
@@ -48,11 +51,15 @@ export let refusesOptions = false
  * The default export's functions. The state inherits from this object, unless the code is a class.
  */
 let methods = objectPrototype
-/** The `this` of the handlers. @type {Fields} */
+/**
+ * The `this` of the handlers.
+ * @type {Fields}
+ */
 export let self
 /**
  * If set, each event's state is copied into this object, because variables may point at it (`bind`,
- * `forgetState`). @type {Fields | undefined}
+ * `forgetState`).
+ * @type {Fields | undefined}
  */
 let bound
 /** @type {string | undefined} */
@@ -89,8 +96,8 @@ const protectMethods = (prototype) => {
 }
 
 /**
- * Includes other spellings, such as `OnGet`, so that the node can refuse them in new code. @param
- * {string} name
+ * Includes other spellings, such as `OnGet`, so that the node can refuse them in new code.
+ * @param {string} name
  */
 const mayBeHandler = (name) => {
   const lower = apply(toLowerCase, name, [])
@@ -159,7 +166,8 @@ export const adopt = (namespace) => {
 
 /**
  * Empties the default export so that it can serve as `this`, unless it is a class, frozen or
- * sealed. @param {Fields} object the default export
+ * sealed.
+ * @param {Fields} object the default export
  */
 export const bind = (object) => {
   if (typeof inherited === 'object') return
@@ -182,7 +190,8 @@ export let hasProgress = false
 
 /**
  * Shows or hides the field PROGRESS. It keeps its position, so a call that only reads leaves the
- * same bytes. @param {boolean} enumerable
+ * same bytes.
+ * @param {boolean} enumerable
  */
 export const showProgress = (enumerable) => {
   if (hasOwn(self, PROGRESS)) tryToDefine(self, PROGRESS, { __proto__: null, enumerable })
@@ -190,8 +199,8 @@ export const showProgress = (enumerable) => {
 
 /**
  * Installs an event's state, and returns `this`.
- * @param {[state: Fields, nodeID: string, nodeIP: string]} object @param {boolean} [mayHaveMarks]
- *   see `hidePrivates`
+ * @param {[state: Fields, nodeID: string, nodeIP: string]} object
+ * @param {boolean} [mayHaveMarks] see `hidePrivates`
  */
 export const receive = (object, mayHaveMarks) => {
   self = bound === undefined ? object[0] : assign(bound, object[0])
@@ -206,7 +215,8 @@ export const receive = (object, mayHaveMarks) => {
 
 /**
  * Lets the adapter of a class work on the stored form of `this`. Returns whether the fields were
- * hidden. @param {boolean} isHidden
+ * hidden.
+ * @param {boolean} isHidden
  */
 export const switchPrivates = (isHidden) => {
   const wasHidden = hidden !== undefined

@@ -9,8 +9,9 @@ import { refusesOptions } from './object.js'
 
 /**
  * An option that is undefined counts as absent.
- * @param {string} owner @param {any} options @param {Record<string, unknown>} known without a
- *   prototype
+ * @param {string} owner
+ * @param {any} options
+ * @param {Record<string, unknown>} known without a prototype
  */
 export const checkOptions = (owner, options, known) => {
   if (typeof options !== 'object') return

@@ -49,12 +49,13 @@ const EMPTY = {
 
 /**
  * The private fields that the class declares. Undefined for code that does not use the
- * symbols. @type {string[] | undefined}
+ * symbols.
+ * @type {string[] | undefined}
  */
 let declared
 /**
- * The names of the hidden fields. Undefined while the state has its stored form. @type {string[] |
- * undefined}
+ * The names of the hidden fields. Undefined while the state has its stored form.
+ * @type {string[] | undefined}
  */
 export let hidden
 
@@ -66,8 +67,8 @@ export const declarePrivates = (names) => {
 }
 
 /**
- * The enumerable properties whose names begin with `#`, or undefined if there is none. @param
- * {Instance} state
+ * The enumerable properties whose names begin with `#`, or undefined if there is none.
+ * @param {Instance} state
  */
 const markedNames = (state) => {
   const all = '\0' + apply(join, publicNames(state), ['\0']) + '\0'
@@ -82,7 +83,10 @@ const markedNames = (state) => {
   return names
 }
 
-/** @param {Instance} state @param {string} name */
+/**
+ * @param {Instance} state
+ * @param {string} name
+ */
 const hideField = (state, name) => {
   const value = hasOwn(state, name) ? state[name] : undefined
   tryToDefine(state, name, EMPTY)
@@ -91,8 +95,8 @@ const hideField = (state, name) => {
 
 /**
  * Hides the declared fields, and those that earlier versions of the class have left behind.
- * @param {Instance} state @param {boolean} [mayHaveMarks] false if the host has seen no `#` in the
- *   state's names
+ * @param {Instance} state
+ * @param {boolean} [mayHaveMarks] false if the host has seen no `#` in the state's names
  */
 export const hidePrivates = (state, mayHaveMarks) => {
   hidden = declared
@@ -106,7 +110,10 @@ export const hidePrivates = (state, mayHaveMarks) => {
   hidden = others
 }
 
-/** Gives the state its stored form for the rest of the event. @param {Instance} state */
+/**
+ * Gives the state its stored form for the rest of the event.
+ * @param {Instance} state
+ */
 export const showPrivates = (state) => {
   if (hidden === undefined) return
   for (let index = 0; index < hidden.length; index++) {
@@ -129,7 +136,9 @@ const refuseName = (name) => {
 /**
  * What to serialise as the new state. An object that a handler has returned in place of `this`
  * keeps the private fields of `this`.
- * @param {Instance} state @param {Instance} self @param {string[]} names the hidden fields
+ * @param {Instance} state
+ * @param {Instance} self
+ * @param {string[]} names the hidden fields
  */
 export const withPrivates = (state, self, names) => {
   if (typeof state !== 'object' || state === null) return state
@@ -150,8 +159,9 @@ export const withPrivates = (state, self, names) => {
 }
 
 /**
- * Undoes `withPrivates`, because the reply may contain `this`. @param {Instance} self @param
- * {string[]} names
+ * Undoes `withPrivates`, because the reply may contain `this`.
+ * @param {Instance} self
+ * @param {string[]} names
  */
 export const hideAgain = (self, names) => {
   for (let index = 0; index < names.length; index++) tryToDefine(self, names[index], EMPTY)

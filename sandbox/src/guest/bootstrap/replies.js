@@ -21,12 +21,15 @@ const DATED = 'da7e'
 const CLOCKS_MS = 60_000
 
 /**
- * The value that the handler has given to `comet.answer`, as a `snapshot` (actions.js). @type
- * {unknown}
+ * The value that the handler has given to `comet.answer`, as a `snapshot` (actions.js).
+ * @type {unknown}
  */
 export let answered
 
-/** Whether the deadline in a dated capability has passed. @param {string} capability */
+/**
+ * Whether the deadline in a dated capability has passed.
+ * @param {string} capability
+ */
 const isOver = (capability) =>
   apply(startsWith, capability, [DATED]) &&
   +('0x' + apply(slice, capability, [4, 12])) * 1000 + CLOCKS_MS < time()

@@ -12,8 +12,9 @@ export const messageMethods = {
     if (typeof to !== 'string')
       throw new Failure("comet.send() needs the key of the receiver, such as 'account/bob'")
     /**
-     * Awaiting the receiver, or printing it, must send nothing. @param {object} _ @param {string |
-     * symbol} method
+     * Awaiting the receiver, or printing it, must send nothing.
+     * @param {object} _
+     * @param {string | symbol} method
      */
     const get = (_, method) =>
       typeof method !== 'string' ||

@@ -32,8 +32,8 @@ const beginPure = (call) => {
 }
 
 /**
- * A merge has no clock, so it can set a timer only for an absolute time. @param {{ at?: unknown } |
- * undefined} options
+ * A merge has no clock, so it can set a timer only for an absolute time.
+ * @param {{ at?: unknown } | undefined} options
  */
 const checkPure = (options) => {
   beginPure('comet.setTimer()')

@@ -83,7 +83,10 @@ const isNonValue = (value) => {
 const inspectItems = (collection, isMap, path, depth) => {
   let problem = ''
   let index = 0
-  /** @param {unknown} item @param {unknown} key */
+  /**
+   * @param {unknown} item
+   * @param {unknown} key
+   */
   const visit = (item, key) => {
     if (problem === '' && isMap) problem = inspect(key, path + '.keys()[' + index + ']', depth)
     if (problem === '') problem = inspect(item, path + '.values()[' + index + ']', depth)
@@ -123,7 +126,10 @@ export const inspect = (value, path, depth) => {
   return ''
 }
 
-/** @param {unknown[]} items @param {string[]} names */
+/**
+ * @param {unknown[]} items
+ * @param {string[]} names
+ */
 export const examine = (items, names) => {
   let problem = ''
   for (let index = 0; index < names.length && problem === ''; index++)

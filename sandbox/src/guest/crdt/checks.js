@@ -3,12 +3,16 @@
 /** @import { FieldDeclaration } from '../host.js' */
 import { isImplicit, isPlain } from './types.js'
 
-/** @param {string} path @param {string} name */
+/**
+ * @param {string} path
+ * @param {string} name
+ */
 const pathOfField = (path, name) => (path === '' ? name : `${path}.${name}`)
 
 /**
  * Refuses the uses of `crdt.renamed` that have no single meaning.
- * @param {FieldDeclaration} type @param {string[]} untyped the record's fields that have no type
+ * @param {FieldDeclaration} type
+ * @param {string[]} untyped the record's fields that have no type
  */
 export const checkRenames = ({ of, fields = {} }, untyped, path = '') => {
   if (of?.formerNames !== undefined)
@@ -39,7 +43,10 @@ export const checkRenames = ({ of, fields = {} }, untyped, path = '') => {
   }
 }
 
-/** What a value is and which type suits it, if it needs one. @param {unknown} value */
+/**
+ * What a value is and which type suits it, if it needs one.
+ * @param {unknown} value
+ */
 const adviceFor = (value) => {
   if (typeof value === 'number' || typeof value === 'bigint')
     return [`a ${typeof value}`, 'crdt.counter()']
@@ -54,7 +61,8 @@ const adviceFor = (value) => {
 /**
  * The refusal of the first number or collection that has no type of its own. It is not thrown,
  * because stored code with such a field has to keep running. The node refuses only new code.
- * @param {FieldDeclaration} type @returns {string | undefined}
+ * @param {FieldDeclaration} type
+ * @returns {string | undefined}
  */
 export const missingTypeIn = (type, path = '') => {
   const { of, fields = {}, initial } = type

@@ -39,10 +39,17 @@ const WRITING = ['onUpdate', 'onGet', 'onTimer', 'onMessage', 'onAnswer']
 /** Whether a handler is running. It may call another one as a method. */
 let isRunning = false
 
-/** Tells the node the types. It is set once the module has loaded. @type {() => void} */
+/**
+ * Tells the node the types. It is set once the module has loaded.
+ * @type {() => void}
+ */
 let reportTypes
 
-/** @param {Function} handler @param {string} name @param {FieldDeclaration} declaration */
+/**
+ * @param {Function} handler
+ * @param {string} name
+ * @param {FieldDeclaration} declaration
+ */
 const wrapped = (handler, name, declaration) => {
   const end = () => {
     isRunning = false
@@ -50,7 +57,10 @@ const wrapped = (handler, name, declaration) => {
     if (CREATING.includes(name)) reportTypes()
     else if (written.length > 0) report({ type: 'crdt', written })
   }
-  /** @this {Fields} @param {unknown[]} args */
+  /**
+   * @this {Fields}
+   * @param {unknown[]} args
+   */
   return function (...args) {
     if (isRunning) return handler.apply(this, args)
     isRunning = true
@@ -69,7 +79,10 @@ const wrapped = (handler, name, declaration) => {
   }
 }
 
-/** @param {Fields} object the default export @returns {Record<string, FieldDeclaration>} */
+/**
+ * @param {Fields} object the default export
+ * @returns {Record<string, FieldDeclaration>}
+ */
 const takeFields = (object) => {
   const initialisers = /** @type {Record<string, () => unknown> | undefined} */ (object[CRDT_KEY])
   /** @type {Record<string, FieldDeclaration>} */
@@ -89,7 +102,8 @@ const dataNamesOf = (object) =>
 
 /**
  * A class without an onMerge gets an empty one, which unlike a method is read-only
- * (aso/src/guest/crdt.js). @param {Fields} object
+ * (aso/src/guest/crdt.js).
+ * @param {Fields} object
  */
 const hasOwnMerge = (object) => {
   const method = Object.getOwnPropertyDescriptor(object[PROTOTYPE] ?? {}, 'onMerge')

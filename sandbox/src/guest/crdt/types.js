@@ -7,12 +7,18 @@ import { isLoading } from '../host.js'
 class CrdtType {
   #declaration
   #initial
-  /** @param {FieldDeclaration} declaration @param {unknown} initial */
+  /**
+   * @param {FieldDeclaration} declaration
+   * @param {unknown} initial
+   */
   constructor(declaration, initial) {
     this.#declaration = declaration
     this.#initial = initial
   }
-  /** @param {unknown} value @returns {[FieldDeclaration, unknown] | undefined} */
+  /**
+   * @param {unknown} value
+   * @returns {[FieldDeclaration, unknown] | undefined}
+   */
   static open(value) {
     const isType = typeof value === 'object' && value !== null && #declaration in value
     return isType ? [value.#declaration, value.#initial] : undefined
@@ -24,8 +30,8 @@ export let hasTypes = false
 let isConstructing = false
 
 /**
- * The `latest` types of values that have none of their own. A mark in them would be stored. @type
- * {Set<FieldDeclaration>}
+ * The `latest` types of values that have none of their own. A mark in them would be stored.
+ * @type {Set<FieldDeclaration>}
  */
 const implicit = new Set()
 
@@ -33,8 +39,9 @@ const implicit = new Set()
 export const isImplicit = (declaration) => implicit.has(declaration)
 
 /**
- * @param {FieldDeclaration} declaration @param {unknown} initial @param {string} name of the
- *   function
+ * @param {FieldDeclaration} declaration
+ * @param {unknown} initial
+ * @param {string} name of the function
  */
 const typed = (declaration, initial, name = declaration.type) => {
   if (!isLoading() && !isConstructing)
@@ -45,7 +52,10 @@ const typed = (declaration, initial, name = declaration.type) => {
   return new CrdtType(declaration, initial)
 }
 
-/** @param {unknown} value @returns {value is Fields} */
+/**
+ * @param {unknown} value
+ * @returns {value is Fields}
+ */
 export const isPlain = (value) =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
@@ -53,7 +63,10 @@ export const isPlain = (value) =>
 const isKey = (value) =>
   value === null || ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
 
-/** @param {unknown} value @returns {boolean} */
+/**
+ * @param {unknown} value
+ * @returns {boolean}
+ */
 const containsType = (value) => {
   if (CrdtType.open(value) !== undefined) return true
   if (value instanceof Map || value instanceof Set) return [...value].some(containsType)
@@ -70,8 +83,9 @@ const withoutTypes = (value) => {
 
 /**
  * The declaration and the initial value of a part of the state.
- * @param {unknown} part @param {boolean} isRecord whether a plain object merges field by field even
- *   if it has no types in it
+ * @param {unknown} part
+ * @param {boolean} isRecord whether a plain object merges field by field even if it has no types in
+ *   it
  * @returns {[FieldDeclaration, unknown]}
  */
 const readPart = (part, isRecord) => {
@@ -91,11 +105,15 @@ const readPart = (part, isRecord) => {
 
 /**
  * The declaration and the initial value of a field of the state. Undefined if it has no
- * type. @param {unknown} field
+ * type.
+ * @param {unknown} field
  */
 export const readField = (field) => (containsType(field) ? readPart(field, false) : undefined)
 
-/** The initial value of a class's field, for a new instance. @param {() => unknown} initialiser */
+/**
+ * The initial value of a class's field, for a new instance.
+ * @param {() => unknown} initialiser
+ */
 export const constructField = (initialiser) => {
   isConstructing = true
   try {
@@ -133,7 +151,10 @@ export const crdtTypes = {
     const initial = new Set(elements)
     return typed({ type: 'set', initial: initial.size > 0 ? [...initial] : undefined }, initial)
   },
-  /** @param {unknown} entry @param {unknown} [entries] */
+  /**
+   * @param {unknown} entry
+   * @param {unknown} [entries]
+   */
   map(entry, entries) {
     if (entries !== undefined)
       throw new TypeError('crdt.map() begins empty. Set its first entries in onPut')
@@ -141,7 +162,10 @@ export const crdtTypes = {
       throw new TypeError('crdt.map() needs the type of its values, as in crdt.map(crdt.counter())')
     return typed({ type: 'map', of: readPart(entry, true)[0] }, new Map())
   },
-  /** @param {unknown} name @param {unknown} type */
+  /**
+   * @param {unknown} name
+   * @param {unknown} type
+   */
   renamed(name, type) {
     if (typeof name !== 'string' || type === undefined || typeof type === 'function')
       throw new TypeError(

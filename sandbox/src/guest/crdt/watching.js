@@ -20,15 +20,21 @@ const { get: getFromMap, set: setInMap } = Map.prototype
 
 /** @type {Map<unknown, Watch>} */
 let watches = new Map()
-/** The containers with written keys. @type {Watch[]} */
+/**
+ * The containers with written keys.
+ * @type {Watch[]}
+ */
 let written = []
 /**
- * The fields that are accessors. @type {[record: Fields, key: string, watch: Watch, name:
- * string][]}
+ * The fields that are accessors.
+ * @type {[record: Fields, key: string, watch: Watch, name: string][]}
  */
 let trapped = []
 
-/** @param {Watch | undefined} watch @param {unknown} key */
+/**
+ * @param {Watch | undefined} watch
+ * @param {unknown} key
+ */
 const note = (watch, key) => {
   if (watch === undefined) return
   if (watch.keys === undefined) {
@@ -42,7 +48,10 @@ const note = (watch, key) => {
 const method = (value) => ({ value, writable: true, configurable: true })
 
 const ADD = method(
-  /** @this {Set<unknown>} @param {unknown} element */
+  /**
+   * @this {Set<unknown>}
+   * @param {unknown} element
+   */
   function add(element) {
     note(watches.get(this), element)
     return addToSet.call(this, element)
@@ -50,7 +59,11 @@ const ADD = method(
 )
 
 const SET = method(
-  /** @this {Map<unknown, unknown>} @param {unknown} key @param {unknown} value */
+  /**
+   * @this {Map<unknown, unknown>}
+   * @param {unknown} key
+   * @param {unknown} value
+   */
   function set(key, value) {
     note(watches.get(this), key)
     return setInMap.call(this, key, value)
@@ -58,7 +71,10 @@ const SET = method(
 )
 
 const GET = method(
-  /** @this {Map<unknown, unknown>} @param {unknown} key */
+  /**
+   * @this {Map<unknown, unknown>}
+   * @param {unknown} key
+   */
   function get(key) {
     const entry = getFromMap.call(this, key)
     const parent = watches.get(this)
@@ -67,7 +83,12 @@ const GET = method(
   }
 )
 
-/** @param {Fields} record @param {string} key @param {Watch} ofRecord @param {string} name */
+/**
+ * @param {Fields} record
+ * @param {string} key
+ * @param {Watch} ofRecord
+ * @param {string} name
+ */
 const trap = (record, key, ofRecord, name) => {
   let value = record[key]
   const set = (/** @type {unknown} */ assigned) => {
@@ -116,7 +137,8 @@ const untrap = () => {
 }
 
 /**
- * Runs a task that needs the state as plain data. @type {<Result>(task: () => Result) => Result}
+ * Runs a task that needs the state as plain data.
+ * @type {<Result>(task: () => Result) => Result}
  */
 export const whileUnwatched = (task) => {
   const fields = untrap()
@@ -126,16 +148,23 @@ export const whileUnwatched = (task) => {
   return result
 }
 
-/** @param {Fields} state @param {FieldDeclaration} declaration */
+/**
+ * @param {Fields} state
+ * @param {FieldDeclaration} declaration
+ */
 export const beginWatching = (state, declaration) => watch(state, declaration)
 
-/** @param {Watch} watch @returns {unknown[]} */
+/**
+ * @param {Watch} watch
+ * @returns {unknown[]}
+ */
 const pathOf = ({ parent, key }) => (parent === undefined ? [] : [...pathOf(parent), key])
 
 /**
  * Refuses `this.items[key] = value` on a Map or a Set, because the property would not be stored.
  * Code that has kept a plain object or an array in the field before makes this mistake easily.
- * @param {Fields} state @param {FieldDeclaration} declaration
+ * @param {Fields} state
+ * @param {FieldDeclaration} declaration
  */
 export const refuseProperties = (state, declaration) => {
   watch(state, declaration)

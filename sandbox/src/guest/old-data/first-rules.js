@@ -18,31 +18,41 @@ import { fireTimers } from '../workflows/timers.js'
 import { noteAdmitted, refusalOf } from '../workflows/undone.js'
 
 /**
- * The digests of the requests that the cancellation has ended. Nothing may repeat them. @type
- * {Set<string>}
+ * The digests of the requests that the cancellation has ended. Nothing may repeat them.
+ * @type {Set<string>}
  */
 const interrupted = new Set()
 
 /** Whether the function has yet to be told of the cancellation, because it was awaiting no step. */
 let isCancellationDue = false
 
-/** The step behind each `Wait`. @type {WeakMap<object, PendingStep>} */
+/**
+ * The step behind each `Wait`.
+ * @type {WeakMap<object, PendingStep>}
+ */
 const stepOf = new WeakMap()
 
-/** @param {PendingStep | undefined} step @param {number} change */
+/**
+ * @param {PendingStep | undefined} step
+ * @param {number} change
+ */
 const addWaiters = (step, change) => {
   if (step !== undefined) step.waiters = (step.waiters ?? 0) + change
 }
 
 /**
- * The promise of a sleep or a `receive`. It counts who waits for it. @extends {Promise<unknown>}
+ * The promise of a sleep or a `receive`. It counts who waits for it.
+ * @extends {Promise<unknown>}
  */
 class Wait extends Promise {
   /** @override */
   static get [Symbol.species]() {
     return NativePromise
   }
-  /** @override @type {Promise<unknown>['then']} */
+  /**
+   * @override
+   * @type {Promise<unknown>['then']}
+   */
   // biome-ignore lint/suspicious/noThenProperty: it is a promise
   then(onValue, onError) {
     addWaiters(stepOf.get(this), 1)
@@ -55,7 +65,10 @@ class Wait extends Promise {
 for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
   /** @type {(items: unknown[]) => Promise<unknown>} */
   const native = Promise[name]
-  /** @this {PromiseConstructor} @param {Iterable<Promise<unknown>>} items */
+  /**
+   * @this {PromiseConstructor}
+   * @param {Iterable<Promise<unknown>>} items
+   */
   function value(items) {
     const all = [...items]
     const steps = all.map((item) => stepOf.get(item))
@@ -72,7 +85,11 @@ for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value })
 }
 
-/** Makes every pending step throw. @param {Cancel} entry @returns {Turns} */
+/**
+ * Makes every pending step throw.
+ * @param {Cancel} entry
+ * @returns {Turns}
+ */
 function* cancelAtOnce({ value: reason }) {
   const steps = [...pending.values()]
   isCancellationDue = !steps.some(isStillAwaited)

@@ -11,7 +11,10 @@ class Fifo {
   length = 0
   /** @type {unknown[]} */
   #newer = []
-  /** In reverse order. @type {unknown[]} */
+  /**
+   * In reverse order.
+   * @type {unknown[]}
+   */
   #older = []
   /** @param {unknown} item */
   push(item) {
@@ -34,7 +37,10 @@ export class Queue {
   isDisturbed = false
   closed = deferred()
   #chunks = new Fifo()
-  /** The reads that wait for a chunk. @type {PromiseWithResolvers<Read>[]} */
+  /**
+   * The reads that wait for a chunk.
+   * @type {PromiseWithResolvers<Read>[]}
+   */
   #reads = []
   #source
   #highWaterMark
@@ -47,7 +53,10 @@ export class Queue {
   #isPulling = true
   #pullsAgain = false
 
-  /** @param {Source} source @param {number} highWaterMark */
+  /**
+   * @param {Source} source
+   * @param {number} highWaterMark
+   */
   constructor(source, highWaterMark) {
     this.#source = source
     this.#highWaterMark = highWaterMark

@@ -47,7 +47,10 @@ export class ReadableStream {
       { highWaterMark: 0 }
     )
   }
-  /** @param {Source} [source] @param {Strategy} [strategy] */
+  /**
+   * @param {Source} [source]
+   * @param {Strategy} [strategy]
+   */
   constructor(source, strategy) {
     const highWaterMark = strategy?.highWaterMark ?? (source?.type === 'bytes' ? 0 : 1)
     Object.defineProperty(this, QUEUE, { value: new Queue(source ?? {}, highWaterMark) })
@@ -144,15 +147,18 @@ export class ReadableStream {
     return [branch(0), branch(1)]
   }
   /**
-   * @param {{ readable: ReadableStream, writable: WritableStream }} pair @param {PipeOptions}
-   *   [options]
+   * @param {{ readable: ReadableStream, writable: WritableStream }} pair
+   * @param {PipeOptions} [options]
    */
   pipeThrough({ readable, writable }, options) {
     if (this.locked || writable.locked) throw locked()
     this.pipeTo(writable, options).catch(ignore)
     return readable
   }
-  /** @param {WritableStream} destination @param {PipeOptions} [options] */
+  /**
+   * @param {WritableStream} destination
+   * @param {PipeOptions} [options]
+   */
   async pipeTo(destination, { preventClose, preventAbort, preventCancel, signal } = {}) {
     if (this.locked || destination.locked) throw locked()
     const [reader, writer] = [this.getReader(), destination.getWriter()]

@@ -8,10 +8,14 @@ import { rules } from '../host.js'
 /**
  * A transformer that passes on what `convert` makes of each chunk, and of the end, unless that is
  * empty.
- * @param {Convert} convert @returns {Transformer}
+ * @param {Convert} convert
+ * @returns {Transformer}
  */
 const converting = (convert) => {
-  /** @param {TransformController} controller @param {ReturnType<Convert>} result */
+  /**
+   * @param {TransformController} controller
+   * @param {ReturnType<Convert>} result
+   */
   const pass = (controller, result) => result.length > 0 && controller.enqueue(result)
   return {
     transform: (chunk, controller) => pass(controller, convert(chunk, true)),
@@ -20,7 +24,10 @@ const converting = (convert) => {
 }
 
 class TextDecoderStream extends TransformStream {
-  /** @param {string} [label] @param {object} [options] */
+  /**
+   * @param {string} [label]
+   * @param {object} [options]
+   */
   constructor(label, options) {
     const decoder = new TextDecoder(label, options)
     // The decoder takes undefined for no bytes, and refuses null. Only revision 1 allows an

@@ -9,7 +9,9 @@ import { WritableStream } from './writable.js'
 
 export class TransformStream {
   /**
-   * @param {Transformer} [transformer] @param {Strategy} [_] @param {Strategy} [readableStrategy]
+   * @param {Transformer} [transformer]
+   * @param {Strategy} [_]
+   * @param {Strategy} [readableStrategy]
    */
   constructor(transformer, _, readableStrategy) {
     const own = transformer ?? {}

@@ -14,7 +14,10 @@ export class WritableStream {
   #isClosing = false
   /** @type {object | undefined} */
   #writer
-  /** Settles when the sink has done all that it was asked so far. @type {Promise<unknown>} */
+  /**
+   * Settles when the sink has done all that it was asked so far.
+   * @type {Promise<unknown>}
+   */
   #last
   /** @param {Sink} [sink] */
   constructor(sink) {

@@ -28,7 +28,10 @@ export const AES_BITS = [128, 192, 256]
  */
 export const isStandard = DOMException !== undefined
 
-/** @param {string[]} known @param {unknown} given */
+/**
+ * @param {string[]} known
+ * @param {unknown} given
+ */
 export const needOneOf = (known, given) => {
   if (isStandard && !known.includes(`${given}`))
     throw new TypeError(`${`${given}`.slice(0, 40)} is not one of ${known.join(', ')}`)
@@ -38,7 +41,10 @@ export const needOneOf = (known, given) => {
 export const unsupported = (what) =>
   failure('NotSupportedError', 'crypto.subtle has no ' + what + ' in Halley')
 
-/** @param {{ name?: string } | string | undefined} algorithm @param {string[]} known */
+/**
+ * @param {{ name?: string } | string | undefined} algorithm
+ * @param {string[]} known
+ */
 export const nameOf = (algorithm, known) => {
   const given = /** @type {string | undefined} */ (
     Object(algorithm) === algorithm ? /** @type {Algorithm} */ (algorithm).name : algorithm
@@ -57,7 +63,8 @@ export const hashOf = ({ hash }) => nameOf(hash, HASHES)
 
 /**
  * The bytes of a buffer or a view. They are copied, because a view would take its whole buffer to
- * the host. @param {unknown} data
+ * the host.
+ * @param {unknown} data
  */
 export const bytesOf = (data) => {
   if (ArrayBuffer.isView(data))
@@ -68,7 +75,10 @@ export const bytesOf = (data) => {
   )
 }
 
-/** @param {number} value @param {string} name */
+/**
+ * @param {number} value
+ * @param {string} name
+ */
 export const integer = (value, name) => {
   if (Number.isInteger(+value) && value >= 0 && value < 2 ** 32) return +value
   throw new TypeError(name + ' must be a whole number')
@@ -86,7 +96,7 @@ export const ask = (operation, request) => {
 }
 
 /**
- * @param {'digest' | 'export' | 'sign' | 'encrypt' | 'decrypt' | 'derive'} operation @param
- *   {object} request
+ * @param {'digest' | 'export' | 'sign' | 'encrypt' | 'decrypt' | 'derive'} operation
+ * @param {object} request
  */
 export const bufferOf = (operation, request) => ask(operation, request).slice().buffer

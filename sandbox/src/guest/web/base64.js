@@ -1,7 +1,10 @@
 // `atob` and `btoa` for code in the sandbox. The host converts (../../web/operations.ts).
 import { failure, host } from '../host.js'
 
-/** @param {'atob' | 'btoa'} name @param {unknown[]} data */
+/**
+ * @param {'atob' | 'btoa'} name
+ * @param {unknown[]} data
+ */
 const convert = (name, data) => {
   if (data.length === 0) throw new TypeError(name + '() needs an argument')
   const result = host(name, `${data[0]}`.toWellFormed())

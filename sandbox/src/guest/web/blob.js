@@ -7,7 +7,10 @@ import { streams } from '../host.js'
 const BYTES = Symbol.for('halley.bytes')
 const PARSED = Symbol.for('halley.parsed')
 
-/** @param {unknown} part @returns {Uint8Array} */
+/**
+ * @param {unknown} part
+ * @returns {Uint8Array}
+ */
 const bytesOf = (part) => {
   if (part instanceof Blob) return part[BYTES]
   if (ArrayBuffer.isView(part)) return new Uint8Array(part.buffer, part.byteOffset, part.byteLength)
@@ -16,7 +19,10 @@ const bytesOf = (part) => {
 
 export class Blob {
   #type
-  /** @param {Iterable<unknown>} parts @param {{ type?: unknown }} [options] */
+  /**
+   * @param {Iterable<unknown>} parts
+   * @param {{ type?: unknown }} [options]
+   */
   constructor(parts = [], options = undefined) {
     if (typeof parts !== 'object') throw new TypeError('a Blob needs a list of parts')
     const pieces = [...parts].map(bytesOf)
@@ -36,7 +42,11 @@ export class Blob {
   get type() {
     return this.#type
   }
-  /** @param {number} [start] @param {number} [end] @param {unknown} [type] */
+  /**
+   * @param {number} [start]
+   * @param {number} [end]
+   * @param {unknown} [type]
+   */
   slice(start, end, type) {
     return new Blob([this[BYTES].subarray(start, end)], { type })
   }
@@ -58,8 +68,9 @@ export class File extends Blob {
   #name
   #lastModified
   /**
-   * @param {Iterable<unknown>} parts @param {unknown} name @param {{ type?: unknown, lastModified?:
-   *   unknown }} [options]
+   * @param {Iterable<unknown>} parts
+   * @param {unknown} name
+   * @param {{ type?: unknown, lastModified?: unknown }} [options]
    */
   constructor(parts, name, options) {
     if (name === undefined) throw new TypeError('a File needs a name')
@@ -76,8 +87,10 @@ export class File extends Blob {
 }
 
 /**
- * @param {unknown} name @param {unknown} value @param {unknown} filename @returns {[string, string
- *   | File]}
+ * @param {unknown} name
+ * @param {unknown} value
+ * @param {unknown} filename
+ * @returns {[string, string | File]}
  */
 const entryOf = (name, value, filename) => {
   const key = `${name}`.toWellFormed()
@@ -101,7 +114,8 @@ export class FormData {
   /**
    * For forms.js. A value that is an array describes a file, which `fileOf` makes when code first
    * asks for it.
-   * @param {ParsedForm} parsed @param {(file: ParsedFile) => File} [fileOf]
+   * @param {ParsedForm} parsed
+   * @param {(file: ParsedFile) => File} [fileOf]
    */
   static [PARSED]([names, values], fileOf) {
     const form = new FormData()
@@ -116,22 +130,36 @@ export class FormData {
       this.#values[at] = /** @type {Function} */ (this.#fileOf)(this.#values[at])
     return /** @type {string | File} */ (this.#values[at])
   }
-  /** @param {string} key @param {number} from */
+  /**
+   * @param {string} key
+   * @param {number} from
+   */
   #remove(key, from) {
     if (!this.#names.includes(key, from)) return
     const names = this.#names
-    /** @param {unknown} _ @param {number} at */
+    /**
+     * @param {unknown} _
+     * @param {number} at
+     */
     const isKept = (_, at) => at < from || names[at] !== key
     this.#names = names.filter(isKept)
     this.#values = this.#values.filter(isKept)
   }
-  /** @param {unknown} name @param {unknown} value @param {unknown} [filename] */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   * @param {unknown} [filename]
+   */
   append(name, value, filename) {
     const entry = entryOf(name, value, filename)
     this.#names.push(entry[0])
     this.#values.push(entry[1])
   }
-  /** @param {unknown} name @param {unknown} value @param {unknown} [filename] */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   * @param {unknown} [filename]
+   */
   set(name, value, filename) {
     const [key, kept] = entryOf(name, value, filename)
     const found = this.#names.indexOf(key)
@@ -159,7 +187,10 @@ export class FormData {
   has(name) {
     return this.#names.includes(`${name}`)
   }
-  /** @param {Function} visit @param {unknown} self */
+  /**
+   * @param {Function} visit
+   * @param {unknown} self
+   */
   forEach(visit, self) {
     for (const [key, value] of this) visit.call(self, value, key, this)
   }

@@ -8,7 +8,8 @@ import { Headers } from './headers.js'
 
 /**
  * The bytes or the stream of a body, and its default Content-Type.
- * @param {Partial<AsyncIterable<unknown>>} body @returns {[content: Content, type?: string]}
+ * @param {Partial<AsyncIterable<unknown>>} body
+ * @returns {[content: Content, type?: string]}
  */
 const extract = (body) => {
   if (body instanceof Blob) return [body[BYTES].slice(), body.type]
@@ -34,7 +35,10 @@ const extract = (body) => {
 export let take
 
 export class Body {
-  /** Bytes become a stream only if code asks for one. @type {Content} */
+  /**
+   * Bytes become a stream only if code asks for one.
+   * @type {Content}
+   */
   #content = null
   #isUsed = false
   /** @type {Headers} */
@@ -53,7 +57,10 @@ export class Body {
       return copy
     }
   }
-  /** @param {{} | null | undefined} body @param {object} [headers] */
+  /**
+   * @param {{} | null | undefined} body
+   * @param {object} [headers]
+   */
   constructor(body, headers) {
     this.#headers = new Headers(headers)
     if (body === undefined || body === null) return

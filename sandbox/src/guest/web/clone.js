@@ -24,13 +24,18 @@ const refuse = (what) => {
   throw failure('DataCloneError', what + ' cannot be cloned')
 }
 
-/** Refuses a detached buffer, except under revision 1 of the rules. @param {ArrayBuffer} buffer */
+/**
+ * Refuses a detached buffer, except under revision 1 of the rules.
+ * @param {ArrayBuffer} buffer
+ */
 const attached = (buffer) =>
   DOMException && buffer.detached ? refuse('a detached ArrayBuffer') : buffer
 
 /**
  * A new object of the same kind. `clone` then adds its properties and items.
- * @param {Tagged} value @param {Copies} copies @returns {Tagged}
+ * @param {Tagged} value
+ * @param {Copies} copies
+ * @returns {Tagged}
  */
 const shell = (value, copies) => {
   if (Array.isArray(value)) return new Array(value.length)
@@ -58,7 +63,11 @@ const shell = (value, copies) => {
   return value[Symbol.toStringTag] === undefined ? {} : refuse('a ' + value[Symbol.toStringTag])
 }
 
-/** @param {unknown} value @param {Copies} copies @returns {unknown} */
+/**
+ * @param {unknown} value
+ * @param {Copies} copies
+ * @returns {unknown}
+ */
 const clone = (value, copies) => {
   if (typeof value !== 'object')
     return typeof value === 'function' || typeof value === 'symbol'
@@ -90,7 +99,10 @@ const clone = (value, copies) => {
 }
 
 export default {
-  /** @param {unknown} value @param {{ transfer?: Iterable<unknown> }} [options] */
+  /**
+   * @param {unknown} value
+   * @param {{ transfer?: Iterable<unknown> }} [options]
+   */
   structuredClone(value, options) {
     const moved = [...(options?.transfer ?? [])]
     if (!moved.every((buffer) => buffer instanceof ArrayBuffer))

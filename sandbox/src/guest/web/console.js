@@ -20,7 +20,11 @@ const listed = (open, items, size, show, close) => {
   return size === 0 ? open + close : open + ' ' + shown.join(', ') + ' ' + close
 }
 
-/** @param {Shown} value @param {unknown[]} parents @returns {string} */
+/**
+ * @param {Shown} value
+ * @param {unknown[]} parents
+ * @returns {string}
+ */
 const inspect = (value, parents) => {
   if (typeof value === 'string') return parents.length === 0 ? value : quoted(value)
   if (typeof value === 'bigint') return value + 'n'
@@ -80,7 +84,10 @@ const SPECIFIERS = {
 /** @param {Shown[]} parts */
 const print = (...parts) => {
   const rest = parts.slice(1)
-  /** @param {string} all @param {string} letter */
+  /**
+   * @param {string} all
+   * @param {string} letter
+   */
   const fill = (all, letter) =>
     letter === '%'
       ? '%'

@@ -9,7 +9,10 @@ export class TextEncoder {
   encode(text = '') {
     return host('encode', `${text}`.toWellFormed())
   }
-  /** @param {unknown} text @param {unknown} target */
+  /**
+   * @param {unknown} text
+   * @param {unknown} target
+   */
   encodeInto(text, target) {
     if (!(target instanceof Uint8Array)) throw new TypeError('encodeInto() needs a Uint8Array')
     const [read, bytes] = host('encodeInto', `${text}`.toWellFormed(), target.length)
@@ -52,7 +55,10 @@ export class TextDecoder {
   get ignoreBOM() {
     return this.#ignoreBOM
   }
-  /** @param {unknown} input @param {{ stream?: unknown }} [options] */
+  /**
+   * @param {unknown} input
+   * @param {{ stream?: unknown }} [options]
+   */
   decode(input = NONE, options) {
     const chunk = bytesOf(input)
     const bytes = new Uint8Array(this.#rest.length + chunk.length)

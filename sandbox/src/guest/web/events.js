@@ -13,7 +13,10 @@ import { failure, followsDom, share } from '../host.js'
 /** @type {WeakSet<Event>} */
 const stopped = new WeakSet()
 
-/** Who wants to know when code learns of a signal's abort. @type {WeakMap<object, Notice>} */
+/**
+ * Who wants to know when code learns of a signal's abort.
+ * @type {WeakMap<object, Notice>}
+ */
 const notices = new WeakMap()
 
 class Event {
@@ -22,7 +25,10 @@ class Event {
   target = null
   /** @type {EventTarget | null} */
   currentTarget = null
-  /** @param {unknown} type @param {EventOptions} [options] */
+  /**
+   * @param {unknown} type
+   * @param {EventOptions} [options]
+   */
   constructor(type, options) {
     this.type = `${type}`
     this.bubbles = Boolean(options?.bubbles)
@@ -38,7 +44,10 @@ class Event {
 }
 
 class CustomEvent extends Event {
-  /** @param {unknown} type @param {EventOptions} [options] */
+  /**
+   * @param {unknown} type
+   * @param {EventOptions} [options]
+   */
   constructor(type, options) {
     super(type, options)
     this.detail = options?.detail ?? null
@@ -58,13 +67,14 @@ const report = (errors) => {
 
 class EventTarget {
   /**
-   * For each type, its listeners and their options. @type {Map<string, Map<Listener, { once?:
-   * boolean, signal?: AbortSignal }>>}
+   * For each type, its listeners and their options.
+   * @type {Map<string, Map<Listener, { once?: boolean, signal?: AbortSignal }>>}
    */
   #listeners = new Map()
   /**
-   * @param {string} type @param {Listener} listener @param {{ once?: boolean, signal?: AbortSignal
-   *   }} [options]
+   * @param {string} type
+   * @param {Listener} listener
+   * @param {{ once?: boolean, signal?: AbortSignal }} [options]
    */
   addEventListener(type, listener, options) {
     const { once, signal } = options ?? {}
@@ -75,7 +85,10 @@ class EventTarget {
       this.#listeners.set(type, listeners.set(listener, { once, signal: followsDom && signal }))
     if (!followsDom) signal?.addEventListener('abort', () => listeners.delete(listener))
   }
-  /** @param {string} type @param {Listener} listener */
+  /**
+   * @param {string} type
+   * @param {Listener} listener
+   */
   removeEventListener(type, listener) {
     this.#listeners.get(type)?.delete(listener)
   }
@@ -111,14 +124,21 @@ class EventTarget {
 }
 
 /**
- * For each signal from `AbortSignal.any`, the original signals that it follows. @type
- * {WeakMap<AbortSignal, Set<AbortSignal>>}
+ * For each signal from `AbortSignal.any`, the original signals that it follows.
+ * @type {WeakMap<AbortSignal, Set<AbortSignal>>}
  */
 const sources = new WeakMap()
-/** The reverse, in the order of their creation. @type {WeakMap<AbortSignal, Set<AbortSignal>>} */
+/**
+ * The reverse, in the order of their creation.
+ * @type {WeakMap<AbortSignal, Set<AbortSignal>>}
+ */
 const dependents = new WeakMap()
 
-/** @param {AbortSignal} signal @param {unknown} reason @param {Notice} [notice] */
+/**
+ * @param {AbortSignal} signal
+ * @param {unknown} reason
+ * @param {Notice} [notice]
+ */
 const markAborted = (signal, reason, notice) => {
   for (const source of sources.get(signal) ?? []) dependents.get(source)?.delete(signal)
   const state = { aborted: true, reason }
@@ -134,8 +154,10 @@ const markAborted = (signal, reason, notice) => {
 }
 
 /**
- * All dependent signals are aborted before the first listener runs. @param {AbortSignal}
- * signal @param {unknown} given @param {Notice} [notice]
+ * All dependent signals are aborted before the first listener runs.
+ * @param {AbortSignal} signal
+ * @param {unknown} given
+ * @param {Notice} [notice]
  */
 const abort = (signal, given, notice) => {
   if (signal.aborted) return signal

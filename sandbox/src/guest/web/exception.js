@@ -49,8 +49,9 @@ const attributesOf = (exception) => {
 /**
  * The standard's attributes are read-only, but stored code assigns to those of caught errors, and
  * of its own subclasses.
- * @template {object} Exception @param {Exception} exception @param {readonly (typeof
- *   ATTRIBUTES)[number][]} names
+ * @template {object} Exception
+ * @param {Exception} exception
+ * @param {readonly (typeof ATTRIBUTES)[number][]} names
  */
 const makeWritable = (exception, names) => {
   for (const name of names)

@@ -12,8 +12,8 @@ const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']
 const [BODY_BYTES, HEADERS_BYTES, URL_CHARACTERS] = [1024 * 1024, 32 * 1024, 8192]
 
 /**
- * As in Node.js, this is a TypeError whose cause has a code. SDKs look for these. @param
- * {CodedFailure} failure
+ * As in Node.js, this is a TypeError whose cause has a code. SDKs look for these.
+ * @param {CodedFailure} failure
  */
 const failed = ({ code, message }) =>
   Object.assign(
@@ -23,12 +23,18 @@ const failed = ({ code, message }) =>
     { code }
   )
 
-/** @param {string} code @param {string} message */
+/**
+ * @param {string} code
+ * @param {string} message
+ */
 const refuse = (code, message) => {
   throw failed({ code, message })
 }
 
-/** @param {Request} request @returns {Promise<HttpRequest>} */
+/**
+ * @param {Request} request
+ * @returns {Promise<HttpRequest>}
+ */
 const optionsOf = async (request) => {
   const url = request.url.replace(/#.*/s, '')
   const method = request.method.toUpperCase()
@@ -54,7 +60,8 @@ const optionsOf = async (request) => {
 
 /**
  * The stream of a response's body. Bytes that have arrived are read before a later error, however
- * late code begins to read. @param {() => void} stop
+ * late code begins to read.
+ * @param {() => void} stop
  */
 const streamOf = (stop) => {
   /** @type {Part[]} */
@@ -85,7 +92,10 @@ const streamOf = (stop) => {
   return { stream: new ReadableStream({ type: 'bytes', pull, cancel: stop }), add, fail }
 }
 
-/** @param {unknown} input @param {RequestOptions} [init] */
+/**
+ * @param {unknown} input
+ * @param {RequestOptions} [init]
+ */
 async function fetch(input, init) {
   const engine = /** @type {{ '@halley.fetch'?: () => PerformRequest }} */ (globalThis)
   const perform = engine[Symbol.for('halley.fetch')]?.()

@@ -17,7 +17,8 @@ const withCrlf = (text) => text.replace(/\r\n?|\n/g, '\r\n')
 /**
  * The boundary derives from the content, so a replay makes the same bytes, and no content contains
  * it.
- * @param {FormData} form @returns {[Uint8Array, string]}
+ * @param {FormData} form
+ * @returns {[Uint8Array, string]}
  */
 export const multipart = (form) => {
   const parts = [...form].map(([name, value]) => {
@@ -38,7 +39,10 @@ export const multipart = (form) => {
   return [bytes, `multipart/form-data; boundary=${boundary}`]
 }
 
-/** @param {Uint8Array} body @param {string} type */
+/**
+ * @param {Uint8Array} body
+ * @param {string} type
+ */
 export const formOf = (body, type) => {
   if (/^application\/x-www-form-urlencoded\b/i.test(type))
     return FormData[PARSED](host('parseUrlencoded', body))

@@ -9,7 +9,10 @@ const nameOf = (name) => {
   return `${name}`.toLowerCase()
 }
 
-/** @param {unknown} name @param {unknown} value */
+/**
+ * @param {unknown} name
+ * @param {unknown} value
+ */
 const trimmed = (name, value) => {
   // Without the lookbehind, a run of spaces inside the value would take quadratic time.
   const text = `${value}`.replace(/^[\t\n\r ]+|(?<![\t\n\r ])[\t\n\r ]+$/g, '')
@@ -19,7 +22,10 @@ const trimmed = (name, value) => {
 }
 
 export class Headers {
-  /** The values of each name. @type {Map<string, string[]>} */
+  /**
+   * The values of each name.
+   * @type {Map<string, string[]>}
+   */
   #values = new Map()
   /** @param {Partial<Iterable<unknown>>} given */
   constructor(given = {}) {
@@ -32,14 +38,20 @@ export class Headers {
       this.append(parts[0], parts[1])
     }
   }
-  /** @param {unknown} name @param {unknown} value */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   */
   append(name, value) {
     const key = nameOf(name)
     const text = trimmed(key, value)
     if (this.#values.has(key)) /** @type {string[]} */ (this.#values.get(key)).push(text)
     else this.#values.set(key, [text])
   }
-  /** @param {unknown} name @param {unknown} value */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   */
   set(name, value) {
     this.#values.set(nameOf(name), [trimmed(name, value)])
   }
@@ -59,7 +71,10 @@ export class Headers {
   has(name) {
     return this.#values.has(nameOf(name))
   }
-  /** @param {Function} visit @param {unknown} self */
+  /**
+   * @param {Function} visit
+   * @param {unknown} self
+   */
   forEach(visit, self) {
     for (const [name, value] of this) visit.call(self, value, name, this)
   }

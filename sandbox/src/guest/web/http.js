@@ -20,7 +20,10 @@ const define = (object, fields) => {
 }
 
 export class Request extends Body {
-  /** @param {unknown} input @param {RequestOptions} [options] */
+  /**
+   * @param {unknown} input
+   * @param {RequestOptions} [options]
+   */
   constructor(input, options) {
     const base = input instanceof Request ? input : undefined
     const { method: given = base?.method ?? 'GET', headers = base?.headers, body } = options ?? {}
@@ -50,7 +53,10 @@ export class Request extends Body {
 const WITHOUT_BODY = [204, 205, 304]
 
 export class Response extends Body {
-  /** @param {unknown} data @param {ResponseOptions} [options] */
+  /**
+   * @param {unknown} data
+   * @param {ResponseOptions} [options]
+   */
   static json(data, options) {
     const text = JSON.stringify(data)
     if (text === undefined) throw new TypeError('the value has no JSON form')
@@ -68,7 +74,10 @@ export class Response extends Body {
   static error() {
     return define(new Response(), { status: 0, type: 'error' })
   }
-  /** @param {{} | null} body @param {ResponseOptions} [options] */
+  /**
+   * @param {{} | null} body
+   * @param {ResponseOptions} [options]
+   */
   constructor(body = null, options = undefined) {
     const status = Math.trunc(options?.status ?? 200)
     const statusText = `${options?.statusText ?? ''}`

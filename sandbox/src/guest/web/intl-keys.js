@@ -27,8 +27,8 @@ for (const unit of UNITS) OPTIONS.add(unit).add(unit + 'Display')
 const LONGEST = 4096
 
 /**
- * Adds members that are not enumerable, as those of built-ins are. @type {(object: object, members:
- * object) => object}
+ * Adds members that are not enumerable, as those of built-ins are.
+ * @type {(object: object, members: object) => object}
  */
 export const hide = (object, members) => {
   for (const name of Reflect.ownKeys(members))
@@ -40,18 +40,25 @@ export const hide = (object, members) => {
 }
 
 /**
- * Sets the name that `Object.prototype.toString` shows. @param {object} object @param {string}
- * value
+ * Sets the name that `Object.prototype.toString` shows.
+ * @param {object} object
+ * @param {string} value
  */
 export const tagged = (object, value) =>
   Object.defineProperty(object, Symbol.toStringTag, { value, configurable: true })
 
 // ── operands: each function converts an argument to a value that can be copied to the host ──
 
-/** Text of any length. @param {unknown} value */
+/**
+ * Text of any length.
+ * @param {unknown} value
+ */
 export const text = (value) => `${value}`.toWellFormed()
 
-/** The text of a locale or an option, whose length is limited. @param {unknown} value */
+/**
+ * The text of a locale or an option, whose length is limited.
+ * @param {unknown} value
+ */
 export const short = (value) => {
   const found = `${value}`
   if (found.length <= LONGEST) return found.toWellFormed()
@@ -62,7 +69,8 @@ export const short = (value) => {
 
 /**
  * NaN, the infinities and -0 cannot be copied to the host, which reads them from text
- * instead. @param {unknown} value
+ * instead.
+ * @param {unknown} value
  */
 export const number = (value) => {
   const found = +(/** @type {number} */ (value))
@@ -70,18 +78,25 @@ export const number = (value) => {
 }
 
 /**
- * A number to format. Text and BigInts stay text, which keeps all their digits. @param {unknown}
- * value
+ * A number to format. Text and BigInts stay text, which keeps all their digits.
+ * @param {unknown} value
  */
 export const decimal = (value) =>
   typeof value === 'string' || typeof value === 'bigint' ? short(value) : number(value)
 
-/** A time to format, in milliseconds. Default: now. @param {unknown} value */
+/**
+ * A time to format, in milliseconds. Default: now.
+ * @param {unknown} value
+ */
 export const instant = (value) => (value === undefined ? Date.now() : number(value))
 
 // ── keys ──
 
-/** The argument `locales` as a list of tags. @param {unknown} locales @returns {string[]} */
+/**
+ * The argument `locales` as a list of tags.
+ * @param {unknown} locales
+ * @returns {string[]}
+ */
 export const localesOf = (locales) => {
   if (locales === undefined) return []
   if (typeof locales === 'string' || locales instanceof Locale) return [short(locales)]
@@ -91,7 +106,10 @@ export const localesOf = (locales) => {
   })
 }
 
-/** The known options, with values that JSON can hold. @param {Options} [options] */
+/**
+ * The known options, with values that JSON can hold.
+ * @param {Options} [options]
+ */
 export const optionsOf = (options) => {
   if (options === null) throw new TypeError('the options of Intl must be an object')
   /** @type {Options} */
@@ -108,7 +126,11 @@ export const optionsOf = (options) => {
 /** The key of a formatter without locales and options. */
 export const DEFAULT_KEY = '[[],{}]'
 
-/** @param {unknown} [locales] @param {Options} [options] @returns {string} */
+/**
+ * @param {unknown} [locales]
+ * @param {Options} [options]
+ * @returns {string}
+ */
 export const keyOf = (locales, options) =>
   locales === undefined && options === undefined
     ? DEFAULT_KEY
@@ -131,7 +153,10 @@ export const ask = (kind, key, method, ...operands) => {
 /**
  * `collate` is fast, because it reads the strings where they are. It gives undefined where it does
  * not apply.
- * @param {string} key @param {unknown} a @param {unknown} b @returns {number}
+ * @param {string} key
+ * @param {unknown} a
+ * @param {unknown} b
+ * @returns {number}
  */
 export const compare = (key, a, b) =>
   collate(key, a, b) ?? ask('Collator', key, 'compare', text(a), text(b))
@@ -164,7 +189,10 @@ export class Locale {
         }
       })
   }
-  /** @param {unknown} tag @param {Options} [options] */
+  /**
+   * @param {unknown} tag
+   * @param {Options} [options]
+   */
   constructor(tag, options) {
     this.#key = keyOf([tag], options)
     ask('Locale', this.#key, 'check')

@@ -22,7 +22,11 @@ import {
 const follow = (prototype, name, format) => {
   const plain = /** @type {Function} */ (Reflect.get(prototype, name))
   hide(prototype, {
-    /** @this {typeof prototype} @param {unknown} locales @param {Options} [options] */
+    /**
+     * @this {typeof prototype}
+     * @param {unknown} locales
+     * @param {Options} [options]
+     */
     [name](locales, options) {
       return isPure() ? plain.call(this, locales, options) : format(this, locales, options)
     }
@@ -79,7 +83,12 @@ for (const [name, usual] of /** @type {const} */ ([
 const byCodePoints = String.prototype.localeCompare
 hide(String.prototype, {
   // A sort calls this thousands of times, so the usual case comes first.
-  /** @this {string} @param {string} other @param {string} [locales] @param {Options} [options] */
+  /**
+   * @this {string}
+   * @param {string} other
+   * @param {string} [locales]
+   * @param {Options} [options]
+   */
   localeCompare(other, locales, options) {
     const order =
       locales === undefined && options === undefined ? collate(DEFAULT_KEY, this, other) : undefined
@@ -95,7 +104,10 @@ hide(String.prototype, {
 /** @type {{ locales: unknown, names: string[], values: unknown[], key: string }} */
 let recent = { locales: undefined, names: [], values: [], key: DEFAULT_KEY }
 
-/** @param {unknown} locales @param {Options} [options] */
+/**
+ * @param {unknown} locales
+ * @param {Options} [options]
+ */
 const recentKey = (locales, options) => {
   let count = 0
   let isSame = locales === recent.locales && typeof locales !== 'object' && options !== null

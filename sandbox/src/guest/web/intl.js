@@ -40,7 +40,12 @@ const service = (kind, methods, bound) => {
     if (slot === undefined) throw new TypeError('this is not an Intl.' + kind)
     return slot
   }
-  /** @this {object} @param {unknown} locales @param {Options} [options] @returns {object} */
+  /**
+   * @this {object}
+   * @param {unknown} locales
+   * @param {Options} [options]
+   * @returns {object}
+   */
   const Service = function (locales, options) {
     if (new.target === undefined && bound !== undefined)
       return new /** @type {new (...given: unknown[]) => object} */ (
@@ -62,7 +67,10 @@ const service = (kind, methods, bound) => {
   const all = { ...methods, resolvedOptions: (key) => ask(kind, key, 'resolvedOptions') }
   for (const [name, method] of Object.entries(all)) {
     const ordinary = {
-      /** @param {unknown} first @param {unknown} second */
+      /**
+       * @param {unknown} first
+       * @param {unknown} second
+       */
       [name](first, second) {
         return method(slotOf(this).key, first, second)
       }
@@ -113,7 +121,10 @@ const duration = (value) => {
   )
 }
 
-/** @param {string} key @param {unknown} value */
+/**
+ * @param {string} key
+ * @param {unknown} value
+ */
 const segment = (key, value) => {
   const input = `${value}`
   /** @type {{ starts: number[], words: boolean[] }} */

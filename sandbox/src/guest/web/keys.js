@@ -72,7 +72,9 @@ export const materialOf = (key) => {
 
 /**
  * The part of a request that says what is computed, and with which key.
- * @param {Algorithm} algorithm @param {Key} key @param {string} usage
+ * @param {Algorithm} algorithm
+ * @param {Key} key
+ * @param {string} usage
  */
 export const using = (algorithm, key, usage) => {
   const name = nameOf(algorithm, Object.keys(USAGES))
@@ -118,7 +120,10 @@ const importOfPair = (format, data, name, algorithm, extractable, usages) => {
   )
 }
 
-/** The `alg` of a key's JWK, where the key alone decides it. @param {KeyAlgorithm} algorithm */
+/**
+ * The `alg` of a key's JWK, where the key alone decides it.
+ * @param {KeyAlgorithm} algorithm
+ */
 export const jwkAlgorithm = ({ name, hash, length }) => {
   if (name === 'AES-GCM') return 'A' + length + 'GCM'
   return (
@@ -126,7 +131,10 @@ export const jwkAlgorithm = ({ name, hash, length }) => {
   )
 }
 
-/** @param {Jwk} jwk @param {Key} key */
+/**
+ * @param {Jwk} jwk
+ * @param {Key} key
+ */
 const checkJwk = ({ alg, use, key_ops: operations, ext }, key) => {
   const expected = jwkAlgorithm(key.algorithm)
   const fits =

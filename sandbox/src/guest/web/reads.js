@@ -17,8 +17,10 @@ const rethrow = (error) => {
 }
 
 /**
- * @param {'object' | 'queries'} type @param {string} key @param {string} method @param {unknown[]}
- *   args
+ * @param {'object' | 'queries'} type
+ * @param {string} key
+ * @param {string} method
+ * @param {unknown[]} args
  */
 const begin = (type, key, method, args) => {
   try {
@@ -33,8 +35,9 @@ const begin = (type, key, method, args) => {
 }
 
 /**
- * An object that has every method. Awaiting or printing it calls none. @param {'object' |
- * 'queries'} type @param {string} key
+ * An object that has every method. Awaiting or printing it calls none.
+ * @param {'object' | 'queries'} type
+ * @param {string} key
  */
 const remote = (type, key) => {
   /** @type {ProxyHandler<object>['get']} */

@@ -2,7 +2,11 @@
 // `queueMicrotask`), and two functions of V8 that the interpreter lacks.
 import { DOMException, isLoading } from '../host.js'
 
-/** @param {object} object @param {string} name @param {unknown} value */
+/**
+ * @param {object} object
+ * @param {string} name
+ * @param {unknown} value
+ */
 const hide = (object, name, value) =>
   Object.defineProperty(object, name, { value, writable: true, configurable: true })
 
@@ -12,7 +16,10 @@ const NAMES =
 
 /** The DOMException of revision 1. */
 const FirstException = class DOMException extends Error {
-  /** @override @param {Error} value */
+  /**
+   * @override
+   * @param {Error} value
+   */
   static [Symbol.hasInstance](value) {
     // biome-ignore-start lint/complexity/noThisInStatic: it may be a subclass
     if (Object.prototype.isPrototypeOf.call(this.prototype, value)) return true
@@ -32,8 +39,8 @@ hide(Error, 'captureStackTrace', (/** @type {object} */ target) => {
 })
 
 /**
- * @param {ArrayLike<unknown> & Partial<Iterable<unknown> & AsyncIterable<unknown>>} items @param
- *   {(item: unknown, index: number) => unknown} map
+ * @param {ArrayLike<unknown> & Partial<Iterable<unknown> & AsyncIterable<unknown>>} items
+ * @param {(item: unknown, index: number) => unknown} map
  */
 const fromAsync = async (items, map = (item) => item, self = undefined) => {
   /** @type {unknown[]} */

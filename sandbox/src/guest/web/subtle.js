@@ -20,7 +20,12 @@ import { CryptoKey, importKey, jwkAlgorithm, materialOf, using } from './keys.js
 
 /** @typedef {{ name: string, [part: string]: unknown }} SubtleRequest */
 
-/** @param {Algorithm} algorithm @param {Key} key @param {string} usage @param {unknown} data */
+/**
+ * @param {Algorithm} algorithm
+ * @param {Key} key
+ * @param {string} usage
+ * @param {unknown} data
+ */
 const signing = (algorithm, key, usage, data) => {
   /** @type {SubtleRequest} */
   const request = { ...using(algorithm, key, usage), data: bytesOf(data) }
@@ -31,8 +36,10 @@ const signing = (algorithm, key, usage, data) => {
 }
 
 /**
- * @param {'encrypt' | 'decrypt'} usage @param {Algorithm} algorithm @param {Key} key @param
- *   {unknown} data
+ * @param {'encrypt' | 'decrypt'} usage
+ * @param {Algorithm} algorithm
+ * @param {Key} key
+ * @param {unknown} data
  */
 const ciphering = (usage, algorithm, key, data) => {
   const { iv, additionalData = new Uint8Array(), tagLength = 128 } = algorithm
@@ -45,7 +52,12 @@ const ciphering = (usage, algorithm, key, data) => {
   })
 }
 
-/** @param {Algorithm} algorithm @param {Key} key @param {string} usage @param {number} length */
+/**
+ * @param {Algorithm} algorithm
+ * @param {Key} key
+ * @param {string} usage
+ * @param {number} length
+ */
 const derive = (algorithm, key, usage, length) => {
   /** @type {SubtleRequest} */
   const request = using(algorithm, key, usage)
@@ -62,8 +74,8 @@ const derive = (algorithm, key, usage, length) => {
 }
 
 /**
- * The bits of a new secret key. For HMAC the default is a block of its hash. @param {Algorithm}
- * algorithm
+ * The bits of a new secret key. For HMAC the default is a block of its hash.
+ * @param {Algorithm} algorithm
  */
 const lengthOf = (algorithm) => {
   const name = nameOf(algorithm, ['HMAC', 'AES-GCM'])

@@ -28,7 +28,9 @@ const checkOptions = (options = { __proto__: null }) => {
 }
 
 /**
- * @param {Options} options @param {string} name @param {string[]} choices the first is the default
+ * @param {Options} options
+ * @param {string} name
+ * @param {string[]} choices the first is the default
  */
 const choose = (options, name, choices) => {
   const { [name]: choice = choices[0] } = options
@@ -39,7 +41,10 @@ const choose = (options, name, choices) => {
 /** @param {Options} options */
 const isUrl = (options) => choose(options, 'alphabet', ['base64', 'base64url']) === 'base64url'
 
-/** @param {Uint8Array} [target] @returns {number} */
+/**
+ * @param {Uint8Array} [target]
+ * @returns {number}
+ */
 const roomIn = (target) => {
   if (target === undefined) return Number.MAX_SAFE_INTEGER
   // This throws if the buffer is detached, or has shrunk.
@@ -47,7 +52,11 @@ const roomIn = (target) => {
   return Reflect.get(TYPED, 'length', target)
 }
 
-/** @param {unknown} text @param {unknown} options @param {Uint8Array} [target] */
+/**
+ * @param {unknown} text
+ * @param {unknown} options
+ * @param {Uint8Array} [target]
+ */
 const decodeBase64 = (text, options, target) => {
   const checked = checkText(text)
   const given = checkOptions(options)
@@ -56,7 +65,10 @@ const decodeBase64 = (text, options, target) => {
   return host('fromBase64', checked, roomIn(target), url, lastChunk)
 }
 
-/** @param {unknown} text @param {Uint8Array} [target] */
+/**
+ * @param {unknown} text
+ * @param {Uint8Array} [target]
+ */
 const decodeHex = (text, target) => host('fromHex', checkText(text), roomIn(target))
 
 /** @param {Decoded} decoded */
@@ -66,17 +78,25 @@ const bytesOf = ([bytes, , error]) => {
 }
 
 /**
- * The bytes before an error are written too. @param {Uint8Array} target @param {Decoded} decoded
+ * The bytes before an error are written too.
+ * @param {Uint8Array} target
+ * @param {Decoded} decoded
  */
 const write = (target, decoded) => {
   set.call(target, decoded[0])
   return { read: decoded[1], written: bytesOf(decoded).length }
 }
 
-/** A view would take its whole buffer to the host. @param {Uint8Array} array */
+/**
+ * A view would take its whole buffer to the host.
+ * @param {Uint8Array} array
+ */
 const copyOf = (array) => new Uint8Array(array)
 
-/** @param {object} object @param {Record<string, Function>} methods */
+/**
+ * @param {object} object
+ * @param {Record<string, Function>} methods
+ */
 const addMethods = (object, methods) => {
   for (const [name, value] of Object.entries(methods))
     Object.defineProperty(object, name, { value, writable: true, configurable: true })
@@ -103,12 +123,18 @@ addMethods(Uint8Array.prototype, {
     checkArray(this)
     return host('toHex', copyOf(this))
   },
-  /** @this {Uint8Array} @param {unknown} text */
+  /**
+   * @this {Uint8Array}
+   * @param {unknown} text
+   */
   setFromBase64(text, options = undefined) {
     checkArray(this)
     return write(this, decodeBase64(text, options, this))
   },
-  /** @this {Uint8Array} @param {unknown} text */
+  /**
+   * @this {Uint8Array}
+   * @param {unknown} text
+   */
   setFromHex(text) {
     checkArray(this)
     return write(this, decodeHex(text, this))

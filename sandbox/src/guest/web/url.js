@@ -45,7 +45,11 @@ export class URLSearchParams {
     this.#pairs = pairs
     this.#changed?.()
   }
-  /** @param {unknown} name @param {unknown} [value] @returns {(pair: string[]) => boolean} */
+  /**
+   * @param {unknown} name
+   * @param {unknown} [value]
+   * @returns {(pair: string[]) => boolean}
+   */
   #matching(name, value) {
     const [key, wanted] = [text(name), value === undefined ? value : text(value)]
     return (pair) => pair[0] === key && (wanted === undefined || pair[1] === wanted)
@@ -53,12 +57,18 @@ export class URLSearchParams {
   get size() {
     return this.#pairs.length
   }
-  /** @param {unknown} name @param {unknown} value */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   */
   append(name, value) {
     this.#pairs.push([text(name), text(value)])
     this.#become(this.#pairs)
   }
-  /** @param {unknown} name @param {unknown} value */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   */
   delete(name, value) {
     const matches = this.#matching(name, value)
     this.#become(this.#pairs.filter((pair) => !matches(pair)))
@@ -71,11 +81,17 @@ export class URLSearchParams {
   getAll(name) {
     return this.#pairs.filter(this.#matching(name)).map((pair) => pair[1])
   }
-  /** @param {unknown} name @param {unknown} value */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   */
   has(name, value) {
     return this.#pairs.some(this.#matching(name, value))
   }
-  /** @param {unknown} name @param {unknown} value */
+  /**
+   * @param {unknown} name
+   * @param {unknown} value
+   */
   set(name, value) {
     const matches = this.#matching(name)
     const first = this.#pairs.find(matches)
@@ -90,7 +106,10 @@ export class URLSearchParams {
       )
     )
   }
-  /** @param {Function} visit @param {unknown} self */
+  /**
+   * @param {Function} visit
+   * @param {unknown} self
+   */
   forEach(visit, self) {
     for (const [name, value] of this) visit.call(self, value, name, this)
   }
@@ -114,7 +133,10 @@ export class URLSearchParams {
   }
 }
 
-/** @param {unknown} url @param {unknown} base */
+/**
+ * @param {unknown} url
+ * @param {unknown} base
+ */
 const parse = (url, base) => host('parseUrl', text(url), base === undefined ? null : text(base))
 
 /** @param {UrlParts | null} parts */
@@ -163,15 +185,24 @@ export class URL {
               }
       })
   }
-  /** @param {unknown} url @param {unknown} [base] */
+  /**
+   * @param {unknown} url
+   * @param {unknown} [base]
+   */
   static canParse(url, base) {
     return parse(url, base) !== null
   }
-  /** @param {unknown} url @param {unknown} [base] */
+  /**
+   * @param {unknown} url
+   * @param {unknown} [base]
+   */
   static parse(url, base) {
     return URL.canParse(url, base) ? new URL(url, base) : null
   }
-  /** @param {unknown} url @param {unknown} [base] */
+  /**
+   * @param {unknown} url
+   * @param {unknown} [base]
+   */
   constructor(url, base) {
     this.#parts = valid(parse(url, base))
   }
@@ -182,7 +213,10 @@ export class URL {
     }
     return this.#parts
   }
-  /** @param {keyof UrlParts} name @param {string} value */
+  /**
+   * @param {keyof UrlParts} name
+   * @param {string} value
+   */
   #set(name, value) {
     this.#parts = valid(host('changeUrl', this.#current().href, name, value))
   }

@@ -23,14 +23,21 @@ const ARGUMENTS_BYTES = 64 * 1024
  */
 export const CALL = 'await '
 
-/** @param {string} what @param {unknown} name @param {unknown} id */
+/**
+ * @param {string} what
+ * @param {unknown} name
+ * @param {unknown} id
+ */
 const instanceKey = (what, name, id) => {
   if (typeof id === 'string' && host('isInstance', `${name}`, id)) return `${name}/${id}`
   throw coded('KEY_INVALID', `${what} needs a name and an id, which is text`, new TypeError())
 }
 
 /**
- * @param {string} key @param {string} method @param {unknown[]} given @param {Step['kind']} kind
+ * @param {string} key
+ * @param {string} method
+ * @param {unknown[]} given
+ * @param {Step['kind']} kind
  * @param {string} name of the method, in the journal
  * @param {unknown} shown the receiver, in the journal
  */
@@ -48,8 +55,8 @@ const call = (key, method, given, kind = 'call', name = method, shown = key) =>
   })
 
 /**
- * An object that has every method. Awaiting or printing it calls none. @param {(method: string,
- * args: unknown[]) => Promise<unknown>} begin
+ * An object that has every method. Awaiting or printing it calls none.
+ * @param {(method: string, args: unknown[]) => Promise<unknown>} begin
  */
 const remote = (begin) => {
   /** @type {ProxyHandler<object>['get']} */
@@ -63,7 +70,11 @@ const remote = (begin) => {
   return new Proxy({}, { get })
 }
 
-/** `comet.object`. @param {unknown} name @param {unknown} id */
+/**
+ * `comet.object`.
+ * @param {unknown} name
+ * @param {unknown} id
+ */
 export const remoteInstance = (name, id) => {
   const key = instanceKey('comet.object()', name, id)
   return remote((method, args) => call(key, method, args))
@@ -83,7 +94,11 @@ export const remoteQueries = (name) => {
   })
 }
 
-/** `comet.workflow`. @param {unknown} name @param {unknown} id */
+/**
+ * `comet.workflow`.
+ * @param {unknown} name
+ * @param {unknown} id
+ */
 export const remoteRun = (name, id) => {
   const key = instanceKey('comet.workflow()', name, id)
   /** @type {(called: string) => (...args: unknown[]) => Promise<unknown>} */
@@ -91,7 +106,10 @@ export const remoteRun = (name, id) => {
     (called) =>
     (...args) =>
       call(key, called, args, 'workflow')
-  /** @param {unknown[]} args @param {boolean} needsResult */
+  /**
+   * @param {unknown[]} args
+   * @param {boolean} needsResult
+   */
   const startChild = (args, needsResult) => {
     // `round` tells the parent's restarts apart: it is the index of the latest start in its journal
     // (`startFor` in methods.js). With `needsResult`, a child of an earlier round is refused,
@@ -116,7 +134,8 @@ export const remoteRun = (name, id) => {
           throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
         /**
          * The other run answers at once if it has ended. Otherwise it sends a message when it
-         * does. @param {number} context
+         * does.
+         * @param {number} context
          */
         const send = (context) =>
           real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
@@ -133,7 +152,8 @@ export const remoteRun = (name, id) => {
 /**
  * Performs a request of `fetch` as a step. Its headers are not in the step's digest, so that a run
  * can continue with another version of an SDK.
- * @param {Context} caller @returns {PerformRequest}
+ * @param {Context} caller
+ * @returns {PerformRequest}
  */
 const requestIn = (caller) => (options, take) => {
   const { method, url, headers, body } = options

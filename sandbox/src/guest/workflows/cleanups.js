@@ -30,7 +30,8 @@ import { coded, isOwnCancellation } from './values.js'
 
 /**
  * The cleanups that wait to begin. `after` is the latest step of the turn in which each was asked
- * for. @type {{ begin(): void, after?: number }[]}
+ * for.
+ * @type {{ begin(): void, after?: number }[]}
  */
 const deferred = []
 let running = 0
@@ -41,7 +42,10 @@ let hasContext = false
 let isOpen = false
 let wasOpenInEntry = false
 
-/** Tasks that each get a turn of their own, straight after this one. @type {(() => void)[]} */
+/**
+ * Tasks that each get a turn of their own, straight after this one.
+ * @type {(() => void)[]}
+ */
 const nextTurns = []
 
 /**
@@ -61,7 +65,8 @@ let turn = newTurn()
 
 /**
  * The host passes this on to the promise jobs that the task leads to
- * (../../machine/cleanup-context.ts). @type {(isCleanup: boolean, task: () => unknown) => unknown}
+ * (../../machine/cleanup-context.ts).
+ * @type {(isCleanup: boolean, task: () => unknown) => unknown}
  */
 const runAs = (isCleanup, task) => {
   const outer = host('cleanup', isCleanup)
@@ -131,8 +136,8 @@ const noteThrown = (thrown) => {
 }
 
 /**
- * Reports a failed cleanup if a step that the cancellation refuses is a stray. @param {PendingStep}
- * step
+ * Reports a failed cleanup if a step that the cancellation refuses is a stray.
+ * @param {PendingStep} step
  */
 export const noteIfStray = (step) => {
   if (!step.isStray && !turn.isOfStray) return

@@ -130,7 +130,10 @@ const abortEarlierSignal = ({ value }) => {
   events.abort(cancellation, coded('RUN_CANCELLED', value))
 }
 
-/** @param {PendingStep} step @param {Context} context */
+/**
+ * @param {PendingStep} step
+ * @param {Context} context
+ */
 const admitDeclared = (step, { isCleanup }) => {
   step.isCleanup = isCleanup
   if (!execution.cancellation) return true
@@ -157,18 +160,22 @@ const admitRestart = () => {
   if (execution.cancellation) throw cancelled()
 }
 
-/** The waits that have lost a race in this turn. @type {Set<PendingStep>} */
+/**
+ * The waits that have lost a race in this turn.
+ * @type {Set<PendingStep>}
+ */
 const outrun = new Set()
 
 /**
- * While a race is set up: collects the waits that take part in it. @type {PendingStep[] |
- * undefined}
+ * While a race is set up: collects the waits that take part in it.
+ * @type {PendingStep[] | undefined}
  */
 let entrants
 
 /**
  * A wait that has lost is parked: it takes no signal and has no timer, until it is awaited
- * again. @param {PendingStep} step
+ * again.
+ * @param {PendingStep} step
  */
 const addWaiter = (step) => {
   step.waiters = (step.waiters ?? 0) + 1
@@ -182,7 +189,8 @@ const addWaiter = (step) => {
 
 /**
  * Counts a wait's waiters by a getter: `await`, `then` and the combinators all read the
- * `constructor` of a promise. @type {Policy['wait']}
+ * `constructor` of a promise.
+ * @type {Policy['wait']}
  */
 const countedWait = (begin) => {
   const [promise, step] = begin(NativePromise)
@@ -199,7 +207,10 @@ const countedWait = (begin) => {
 for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   /** @type {(items: unknown[]) => Promise<unknown>} */
   const native = Promise[name]
-  /** @this {PromiseConstructor} @param {Iterable<unknown>} items */
+  /**
+   * @this {PromiseConstructor}
+   * @param {Iterable<unknown>} items
+   */
   function race(items) {
     let all
     try {
@@ -228,7 +239,9 @@ for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
 
 /**
  * Phase 1. Blocks the waits, and the steps that were not sent in time. Cleanup and begun series
- * continue. @param {Entry<Cancel>} entry @returns {Turns}
+ * continue.
+ * @param {Entry<Cancel>} entry
+ * @returns {Turns}
  */
 function* beginSettling(entry) {
   keepBegunSeries()
@@ -250,7 +263,10 @@ function* beginSettling(entry) {
 
 const hasFinished = () => execution.ending !== undefined && !hasCleanups()
 
-/** Phase 2. @returns {Turns} */
+/**
+ * Phase 2.
+ * @returns {Turns}
+ */
 function* refuseBlocked() {
   if (!execution.cancellation || (!execution.isCancellationThrown && isSettling())) return
   execution.isCancellationThrown = true
@@ -264,7 +280,8 @@ function* refuseBlocked() {
 
 /**
  * Records how the function has ended. `called` is its promise, which is absent for a restart, or if
- * a callback has thrown. @param {End} end
+ * a callback has thrown.
+ * @param {End} end
  */
 const endDeclared = (end, /** @type {unknown} */ called) => {
   const isOfCallback = called === undefined && 'thrown' in end

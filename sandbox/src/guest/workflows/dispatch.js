@@ -24,7 +24,8 @@ let searched = 0
 
 /**
  * After the function has thrown, it sees no further outcomes. This still removes the answered
- * steps, so that its unsent ones get room. @param {Run} run
+ * steps, so that its unsent ones get room.
+ * @param {Run} run
  */
 const forgetAnswered = (run) => {
   for (searched = Math.max(searched, run.done + 1); searched < run.entries; searched++) {
@@ -85,8 +86,9 @@ export const dispatch = (run) => {
 }
 
 /**
- * The outcome that a waiting run gets when this one has ended. @param {Ending} run @returns
- * {Outcome}
+ * The outcome that a waiting run gets when this one has ended.
+ * @param {Ending} run
+ * @returns {Outcome}
  */
 export const outcomeOf = ({ result, error, cleanupError }) => {
   const failure = unlessInherited(cleanupError)
@@ -103,7 +105,8 @@ export const outcomeOf = ({ result, error, cleanupError }) => {
 }
 
 /**
- * Tells some of the subscribers of the run's end. @param {Ending & Pick<Run, 'subscribers'>} run
+ * Tells some of the subscribers of the run's end.
+ * @param {Ending & Pick<Run, 'subscribers'>} run
  */
 export const notify = (run, count = PER_EVENT.subscribers) => {
   if (!run.subscribers?.length) return

@@ -24,12 +24,19 @@ export const execution = {
   /** @type {unknown} */
   progress: undefined,
   /**
-   * How the function has ended, while other parts of the code still run. @type {End | undefined}
+   * How the function has ended, while other parts of the code still run.
+   * @type {End | undefined}
    */
   ending: undefined,
-  /** Set once all of the code is over. @type {End | undefined} */
+  /**
+   * Set once all of the code is over.
+   * @type {End | undefined}
+   */
   end: undefined,
-  /** The message of the cancellation. @type {string | undefined} */
+  /**
+   * The message of the cancellation.
+   * @type {string | undefined}
+   */
   cancellation: undefined,
   /** The steps up to this number had been sent when the cancellation came. */
   sentBeforeCancellation: Number.POSITIVE_INFINITY,
@@ -40,7 +47,8 @@ export const execution = {
   hasPreventedWork: false,
   /**
    * The index of the cancellation, if it has called a listener of `comet.signal` before the
-   * function ended. @type {number | undefined}
+   * function ended.
+   * @type {number | undefined}
    */
   heardAt: undefined,
   /** Whether `comet.signal` does not abort in this replay (listeners.js). */
@@ -49,7 +57,10 @@ export const execution = {
   isTold: false,
   /** Whether a declared cleanup has run since the cancellation. */
   hasCleanedUp: false,
-  /** A failure of cleanup that the function's own end does not show. @type {End | undefined} */
+  /**
+   * A failure of cleanup that the function's own end does not show.
+   * @type {End | undefined}
+   */
   hiddenFailure: undefined,
   /**
    * The sandbox steps that this event has left for further entries, after the function's latest
@@ -60,7 +71,10 @@ export const execution = {
 
 /** @type {Entry<Start>} */
 export let start
-/** What the function has done since it saw the current entry. @type {Effects} */
+/**
+ * What the function has done since it saw the current entry.
+ * @type {Effects}
+ */
 export let effects
 /** The function's clock. */
 export let now = 0
@@ -70,8 +84,9 @@ let isRunning = false
 
 /**
  * Called before the function sees an entry, as `leave` is afterwards (inputs.js).
- * @param {Entry} entry @param {boolean} isRepeated @param {boolean} wasPaused whether an earlier
- *   event has begun this entry
+ * @param {Entry} entry
+ * @param {boolean} isRepeated
+ * @param {boolean} wasPaused whether an earlier event has begun this entry
  */
 export const enter = (entry, isRepeated, wasPaused) => {
   isRunning = true

@@ -10,17 +10,24 @@ import { shortened } from './values.js'
 /** The metrics look for this too (packages/ordered/classes/src/workflows/counts.ts). */
 const MARK = 'in an earlier run with this id, which ended at '
 
-/** The failure, unless it is an expired run's. @param {Run['cleanupError']} failure */
+/**
+ * The failure, unless it is an expired run's.
+ * @param {Run['cleanupError']} failure
+ */
 export const unlessInherited = (failure) =>
   failure?.message.startsWith(MARK) ? undefined : failure
 
-/** The first failed cleanup among the expired runs with this id. @param {Run} run */
+/**
+ * The first failed cleanup among the expired runs with this id.
+ * @param {Run} run
+ */
 export const inheritedFailure = (run) =>
   unlessInherited(run.earlierCleanupError) ? run.inheritedCleanupError : run.earlierCleanupError
 
 /**
- * A failure of a run that has ended, as later runs with its id keep it. @param
- * {NonNullable<Run['cleanupError']>} failure @param {number} endedAt
+ * A failure of a run that has ended, as later runs with its id keep it.
+ * @param {NonNullable<Run['cleanupError']>} failure
+ * @param {number} endedAt
  */
 export const asInherited = ({ code, message }, endedAt) => ({
   code,

@@ -37,7 +37,10 @@ const callMain = () => {
   )
 }
 
-/** @param {OutcomeOfStep} outcome @returns {Turns} */
+/**
+ * @param {OutcomeOfStep} outcome
+ * @returns {Turns}
+ */
 function* deliverOutcome(outcome) {
   const step = pending.get(outcome.step)
   if (step === undefined) return
@@ -78,7 +81,10 @@ const logRejections = () => {
 
 const isStuck = () => pending.size + timers.size === 0
 
-/** @param {Entry} entry @returns {Turns} */
+/**
+ * @param {Entry} entry
+ * @returns {Turns}
+ */
 function* turnsOf(entry) {
   if (entry.type === 'outcome') yield* deliverOutcome(entry)
   else if (entry.type === 'timer') yield* fireTimers(now)
@@ -95,8 +101,9 @@ function* turnsOf(entry) {
 }
 
 /**
- * Queues the task of each turn, and yields the seed with which the host has to run it. @param
- * {Entry} entry @returns {Generator<string, undefined, void>}
+ * Queues the task of each turn, and yields the seed with which the host has to run it.
+ * @param {Entry} entry
+ * @returns {Generator<string, undefined, void>}
  */
 function* seedsOf(entry) {
   const hadEnded = execution.end !== undefined
@@ -125,8 +132,8 @@ function* seedsOf(entry) {
 }
 
 /**
- * The rest of an entry that the host has paused. @type {{ seeds: ReturnType<typeof seedsOf>, pause:
- * Pause } | undefined}
+ * The rest of an entry that the host has paused.
+ * @type {{ seeds: ReturnType<typeof seedsOf>, pause: Pause } | undefined}
  */
 let paused
 

@@ -38,7 +38,8 @@ const rowKey = (index) => `${index}`.padStart(9, '0')
 
 /**
  * Adds an input to the journal. Returns the entry as a later `readEntry` would.
- * @param {Run} run @param {Input} input
+ * @param {Run} run
+ * @param {Input} input
  */
 export const append = (run, input) => {
   run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
@@ -62,7 +63,10 @@ export const append = (run, input) => {
   return entry
 }
 
-/** @param {number} index @returns {Entry} */
+/**
+ * @param {number} index
+ * @returns {Entry}
+ */
 export const readEntry = (index) => {
   const key = rowKey(index)
   const { isApart, bodyBytes, ...entry } = entryRow(key)
@@ -75,13 +79,18 @@ export const readEntry = (index) => {
 }
 
 /**
- * Adds to an entry what was not known when it was written. @param {number} index @param {{
- * isRetried: true } | { isMuted: true } | { step: 0 } | { at: number, rules?: number }} fields
+ * Adds to an entry what was not known when it was written.
+ * @param {number} index
+ * @param {{ isRetried: true } | { isMuted: true } | { step: 0 } | { at: number, rules?: number }}
+ *   fields
  */
 export const amendEntry = (index, fields) =>
   rows.put(rowKey(index), { ...entryRow(rowKey(index)), ...fields })
 
-/** @param {number} index @param {Effects} effects */
+/**
+ * @param {number} index
+ * @param {Effects} effects
+ */
 export const writeEffects = (index, { began, ended, isEnd }) => {
   const count = Math.max(Math.ceil(began.length / STEPS_IN_ROW), 1)
   for (let at = 0; at < count; at++)
@@ -91,7 +100,10 @@ export const writeEffects = (index, { began, ended, isEnd }) => {
     })
 }
 
-/** @param {number} index @returns {Effects} */
+/**
+ * @param {number} index
+ * @returns {Effects}
+ */
 export const readEffects = (index) => {
   const { count = 1, ...found } = stepsRow(`${rowKey(index)}.steps0`) ?? NO_STEPS
   for (let at = 1; at < count; at++)
@@ -99,7 +111,10 @@ export const readEffects = (index) => {
   return found
 }
 
-/** Returns the number of rows that it has deleted. @param {number} index */
+/**
+ * Returns the number of rows that it has deleted.
+ * @param {number} index
+ */
 export const removeEntry = (index) => {
   const key = rowKey(index)
   const { isApart, bodyBytes = 0 } = entryRow(key)

@@ -14,8 +14,10 @@ import { errorOf, measure, real } from './values.js'
 const digestOf = (result) => measure(result, 'the result').digest
 
 /**
- * Prepares the replay, which begins in the next event. @param {Run} run @param {number} index of
- * the cancellation @param {unknown} result
+ * Prepares the replay, which begins in the next event.
+ * @param {Run} run
+ * @param {number} index of the cancellation
+ * @param {unknown} result
  */
 export const beginMutedReplay = (run, index, result) => {
   run.mutedReplay = { index, digest: digestOf(result) }
@@ -24,8 +26,9 @@ export const beginMutedReplay = (run, index, result) => {
 
 /**
  * Returns how the run ends, or undefined if the replay needs another event.
- * @param {Run} run @param {NonNullable<Run['mutedReplay']>} expected @returns {Pick<Run, 'state' |
- *   'result'> | undefined}
+ * @param {Run} run
+ * @param {NonNullable<Run['mutedReplay']>} expected
+ * @returns {Pick<Run, 'state' | 'result'> | undefined}
  */
 export const continueMutedReplay = (run, { index, digest }) => {
   execution.isMuted = true

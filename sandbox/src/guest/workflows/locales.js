@@ -29,7 +29,10 @@ for (const [prototype, name] of /** @type {[object, string][]} */ ([
 ])) {
   const format = Reflect.get(prototype, name)
   hide(prototype, {
-    /** @param {unknown} locales @param {unknown} options */
+    /**
+     * @param {unknown} locales
+     * @param {unknown} options
+     */
     [name](locales, options) {
       needEnglish(name, locales, options)
       // Versions of Node.js differ in the space before AM and PM.
@@ -40,7 +43,12 @@ for (const [prototype, name] of /** @type {[object, string][]} */ ([
 
 const compareInEnglish = String.prototype.localeCompare
 hide(String.prototype, {
-  /** @this {string} @param {string} other @param {unknown} locales @param {unknown} options */
+  /**
+   * @this {string}
+   * @param {string} other
+   * @param {unknown} locales
+   * @param {unknown} options
+   */
   localeCompare(other, locales, options) {
     if (locales !== undefined || options !== undefined)
       needEnglish('localeCompare', locales, options)

@@ -78,8 +78,9 @@ const description = () => ({
 })
 
 /**
- * Whether the function that began the step has ended or restarted. @param {Run} run @param {number}
- * step
+ * Whether the function that began the step has ended or restarted.
+ * @param {Run} run
+ * @param {number} step
  */
 const isOrphan = (run, step) =>
   run.state !== undefined &&
@@ -94,10 +95,15 @@ const handlers = {
   onUpdate: () => null,
   /**
    * Keeps the state. The node's dry run of a class's constructor has a payload, and gets
-   * nothing. @param {Run} previous @param {Caller} [caller]
+   * nothing.
+   * @param {Run} previous
+   * @param {Caller} [caller]
    */
   onUpgrade: (previous, caller) => (caller?.payload === undefined ? previous : undefined),
-  /** @this {Run | NoRun} @param {Caller} caller */
+  /**
+   * @this {Run | NoRun}
+   * @param {Caller} caller
+   */
   onGet(caller) {
     const { payload } = caller
     if (!Array.isArray(payload))
@@ -106,7 +112,10 @@ const handlers = {
       ? callMethod(this, caller, payload[0], payload.slice(1))
       : description()
   },
-  /** @this {Run | NoRun} @param {Message} message */
+  /**
+   * @this {Run | NoRun}
+   * @param {Message} message
+   */
   onMessage(message) {
     const { from, class: sender, method, args } = message
     if (sender === undefined)
@@ -114,8 +123,8 @@ const handlers = {
     return callMethod(this, { object: from }, method, args)
   },
   /**
-   * @this {Run} @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }}
-   *   answer
+   * @this {Run}
+   * @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }} answer
    */
   onAnswer(answer) {
     if (answer.kind === 'replay') return replayExported(this, answer.entry)

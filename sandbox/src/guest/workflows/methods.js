@@ -51,14 +51,19 @@ const SIGNALS = { count: 800, bytes: 768 * 1024 }
 const SUBSCRIBERS = 1_000
 const PAGE = { entries: 500, bytes: 512 * 1024 }
 
-/** @param {Caller} caller @returns {Starter} */
+/**
+ * @param {Caller} caller
+ * @returns {Starter}
+ */
 const callerOf = ({ user, claims, object, address }) => ({ user, claims, object, address })
 
 /**
  * Operators may do anything. For users and visitors the author's `allow` decides, and without one a
  * user may only follow their own run.
- * @param {Run | NoRun} run @param {Caller} caller @param {'start' | 'signal' | 'follow' | 'cancel'}
- *   action @param {object} [details]
+ * @param {Run | NoRun} run
+ * @param {Caller} caller
+ * @param {'start' | 'signal' | 'follow' | 'cancel'} action
+ * @param {object} [details]
  */
 const authorize = (run, caller, action, details) => {
   const { isVisitor, user } = caller
@@ -114,8 +119,10 @@ const checkArguments = (args) => {
 }
 
 /**
- * @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args @param {number}
- *   [callerRound]
+ * @param {Run | NoRun} instance
+ * @param {Caller} caller
+ * @param {unknown[]} args
+ * @param {number} [callerRound]
  */
 const startRun = (instance, caller, args, callerRound) => {
   checkArguments(args)
@@ -149,7 +156,10 @@ const startRun = (instance, caller, args, callerRound) => {
   return { isNew: true }
 }
 
-/** @param {Run} run @param {boolean} [isVisitor] */
+/**
+ * @param {Run} run
+ * @param {boolean} [isVisitor]
+ */
 const statusOf = (run, isVisitor) => {
   const { state, progress, result, waitsFor, version, steps, startedAt, updatedAt, endedAt } = run
   /** @param {Run['error']} error */
@@ -185,8 +195,10 @@ const statusOf = (run, isVisitor) => {
 const integerOrZero = (value) => (typeof value === 'number' && Number.isInteger(value) ? value : 0)
 
 /**
- * The entries from an index on. The first one's body begins at `offset`. @param {Run} run @param
- * {number} index @param {number} offset
+ * The entries from an index on. The first one's body begins at `offset`.
+ * @param {Run} run
+ * @param {number} index
+ * @param {number} offset
  */
 const journalPage = (run, index, offset) => {
   const entries = []
@@ -297,7 +309,10 @@ const PUBLIC = {
   }
 }
 
-/** For methods of classes, and for other runs. @type {Record<string, RunMethod | null>} */
+/**
+ * For methods of classes, and for other runs.
+ * @type {Record<string, RunMethod | null>}
+ */
 const FOR_OBJECTS = {
   __proto__: null,
   startAs: (run, caller, /** @type {string | null | undefined} */ user, ...args) =>
@@ -333,7 +348,10 @@ const FOR_OBJECTS = {
 }
 
 /**
- * @param {Run | NoRun} run @param {Caller} caller @param {string} method @param {unknown[]} args
+ * @param {Run | NoRun} run
+ * @param {Caller} caller
+ * @param {string} method
+ * @param {unknown[]} args
  */
 export const callMethod = (run, caller, method, args) => {
   const found = PUBLIC[method] ?? (caller.object === undefined ? undefined : FOR_OBJECTS[method])

@@ -50,8 +50,9 @@ const differs = (what) => {
 const labelOf = (step) => `${step.kind} ${step.name}`.trim()
 
 /**
- * Says what the function has done in place of a recorded step. @param {Step} before @param {Step |
- * undefined} step
+ * Says what the function has done in place of a recorded step.
+ * @param {Step} before
+ * @param {Step | undefined} step
  */
 const insteadOf = (before, step) => {
   if (step)
@@ -64,7 +65,8 @@ const insteadOf = (before, step) => {
 
 /**
  * A stack has the lines of the code, which a fix moves. So content with a stack is not compared.
- * @param {Step} before @param {Step | undefined} step
+ * @param {Step} before
+ * @param {Step | undefined} step
  */
 const isSameStep = (before, step) =>
   step !== undefined &&
@@ -72,7 +74,8 @@ const isSameStep = (before, step) =>
     (withStack.has(step.digest) && labelOf(step) === labelOf(before)))
 
 /**
- * @param {Omit<Effects, 'ended'>} recorded @param {Effects} repeated
+ * @param {Omit<Effects, 'ended'>} recorded
+ * @param {Effects} repeated
  * @param {boolean} isComplete false if the run failed at this entry, so that fixed code may do more
  */
 const compare = (recorded, { began, isEnd }, isComplete) => {
@@ -91,8 +94,10 @@ const compare = (recorded, { began, isEnd }, isComplete) => {
 /**
  * Updates the records of the steps that an operator retries, because the fixed code may give them
  * other content.
- * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number[]}
- *   retried
+ * @param {number} index
+ * @param {Effects} recorded
+ * @param {Effects} repeated
+ * @param {number[]} retried
  */
 const amend = (index, recorded, { began }, retried) => {
   if (!recorded.began.some(({ step }) => retried.includes(step))) return
@@ -102,7 +107,10 @@ const amend = (index, recorded, { began }, retried) => {
   writeEffects(index, recorded)
 }
 
-/** @param {Run} run @param {OutcomeOfStep} outcome that is discarded */
+/**
+ * @param {Run} run
+ * @param {OutcomeOfStep} outcome that is discarded
+ */
 const checkRetry = (run, { step: id, error }) => {
   const step = pending.get(id)
   if (step?.hasOutcome)
@@ -120,7 +128,8 @@ const checkRetry = (run, { step: id, error }) => {
 /**
  * Lines that were logged before are still formatted, because that may run the author's code, or
  * throw.
- * @param {Entry} entry @param {boolean} wasLogged
+ * @param {Entry} entry
+ * @param {boolean} wasLogged
  */
 const showEntry = (entry, wasLogged) => {
   const done = wasLogged ? quietly(() => applyEntry(entry, true)) : applyEntry(entry, false)
@@ -175,7 +184,8 @@ export const catchUp = (run, fresh) => {
 /**
  * Replays one entry that comes from elsewhere than the rows, and reports in the state
  * (packages/measuring/testing/src/trial/replay.ts).
- * @param {object} report @param {ExportedEntry} exported
+ * @param {object} report
+ * @param {ExportedEntry} exported
  */
 export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) => {
   real.cached('run', () => ({}))

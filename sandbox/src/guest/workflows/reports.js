@@ -17,7 +17,10 @@ const plainError = ({ name, message, code }) => ({
   ...(typeof code === 'string' && { code: shortened(code) })
 })
 
-/** Why something cannot be stored, whatever its parts are. @param {unknown} value */
+/**
+ * Why something cannot be stored, whatever its parts are.
+ * @param {unknown} value
+ */
 const faultOf = (value) => {
   if (value === undefined || (typeof value === 'number' && !Number.isFinite(value)))
     return `${value}`
@@ -43,7 +46,8 @@ const faultOf = (value) => {
 /**
  * Returns a copy that can be stored, and whether it had errors. Throws VALUE_INVALID or
  * VALUE_TOO_LARGE.
- * @param {unknown} value @param {string} name
+ * @param {unknown} value
+ * @param {string} name
  */
 const storable = (value, name) => {
   /** @type {(string | number)[]} */
@@ -147,8 +151,8 @@ export const settleResult = () => {
 }
 
 /**
- * Whether a value can be stored as it is. Asking the host is quicker than `storable`. @param
- * {unknown} value
+ * Whether a value can be stored as it is. Asking the host is quicker than `storable`.
+ * @param {unknown} value
  */
 const isValue = (value) => {
   try {

@@ -25,7 +25,8 @@ const refuseRetry = (why) => refuse('REPLAY_DIFFERS', `there is no step to retry
  * begins there might be over at once. The entry keeps its time if it began steps, whose content may
  * include the time; if moving it would fire a timeout ahead of a signal that came in time; and
  * under revision 1.
- * @param {Run} run @param {number} index
+ * @param {Run} run
+ * @param {number} index
  */
 const moveToPresent = (run, index) => {
   run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
@@ -40,7 +41,10 @@ const isError = ({ error, value }) => {
   return error !== undefined || (Array.isArray(headers) && status >= 400)
 }
 
-/** @param {Run} run @param {boolean} isRetry discards the outcome on which the run has failed */
+/**
+ * @param {Run} run
+ * @param {boolean} isRetry discards the outcome on which the run has failed
+ */
 export const reopenFailed = (run, isRetry) => {
   moveToPresent(run, run.done)
   if (!isRetry) return
@@ -54,14 +58,18 @@ export const reopenFailed = (run, isRetry) => {
   run.retry = entry.step
 }
 
-/** @param {Entry} entry @returns {entry is Entry<OutcomeOfStep>} */
+/**
+ * @param {Entry} entry
+ * @returns {entry is Entry<OutcomeOfStep>}
+ */
 const isFailure = (entry) =>
   entry.type === 'outcome' && !entry.more && !entry.isRetried && isError(entry)
 
 /**
  * Goes back to the last entry that began a step which may have taken effect. That step may be a
  * substitute for one that failed earlier, so earlier failures are never retried.
- * @param {Run} run @param {boolean} isRetry discards the failures that follow that entry
+ * @param {Run} run
+ * @param {boolean} isRetry discards the failures that follow that entry
  */
 export const reopenCleanup = (run, isRetry) => {
   const hasFunctionEnded =
@@ -72,7 +80,10 @@ export const reopenCleanup = (run, isRetry) => {
       'the stored journal of this run is incomplete, so it cannot be resumed'
     )
   moveToPresent(run, Math.min(run.done, run.entries - 1))
-  /** The index of each discarded outcome, by its step. @type {Map<number, number>} */
+  /**
+   * The index of each discarded outcome, by its step.
+   * @type {Map<number, number>}
+   */
   const retried = new Map()
   let index = run.entries - 1
   for (let count = 0; index > run.first && count < RETRIES; index--) {

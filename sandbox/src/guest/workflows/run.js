@@ -84,14 +84,18 @@ export const hasEnded = ({ endedAt }) => endedAt !== undefined
 export const hasExpired = ({ endedAt, expiredEnd }) =>
   endedAt !== undefined && endedAt === expiredEnd
 
-/** Whether the run has failed, or is cancelled and its cleanup has failed. @param {Run} run */
+/**
+ * Whether the run has failed, or is cancelled and its cleanup has failed.
+ * @param {Run} run
+ */
 export const isResumable = ({ state, cleanupError }) =>
   state === 'failed' || (state === 'cancelled' && cleanupError !== undefined)
 
 /**
  * Sets the instance's only timer, unless it is already set to fire earlier. So a timeout that is
  * cleared in time costs nothing.
- * @param {Run} run @param {number} time
+ * @param {Run} run
+ * @param {number} time
  */
 const wake = (run, time) => {
   const at = Math.min(time, Date.now() + FURTHEST_MS)
@@ -100,7 +104,10 @@ const wake = (run, time) => {
   real.setTimer('wake', { at })
 }
 
-/** When the function's timers may fire. @param {Run} run */
+/**
+ * When the function's timers may fire.
+ * @param {Run} run
+ */
 const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
 
 /**
@@ -118,7 +125,11 @@ const schedule = (run) => {
   if (time !== NEVER) wake(run, time)
 }
 
-/** Begins a new journal, and returns its first entry. @param {Run} run @param {Arguments} args */
+/**
+ * Begins a new journal, and returns its first entry.
+ * @param {Run} run
+ * @param {Arguments} args
+ */
 export const appendStart = (run, args) => {
   run.first = run.done = run.entries
   run.bytes = 0
@@ -134,7 +145,10 @@ export const appendStart = (run, args) => {
   })
 }
 
-/** @param {Run} run @param {Arguments} args */
+/**
+ * @param {Run} run
+ * @param {Arguments} args
+ */
 const restart = (run, args) => {
   const earliest = run.restartedAt === undefined ? 0 : run.restartedAt + RESTART_MS
   run.restartedAt = Math.max(Date.now(), earliest)
@@ -162,7 +176,9 @@ const restart = (run, args) => {
  * Begins a new run in place of an expired one, because programs reuse ids after the retention. The
  * id stays listed for the failed cleanup (inheritance.js). Like a restart, it leaves the old
  * journal to later events.
- * @param {Run} run @param {Run} initial @param {Arguments} args
+ * @param {Run} run
+ * @param {Run} initial
+ * @param {Arguments} args
  */
 export const replaceExpired = (run, initial, args) => {
   const { entries, removed, steps, version, endedAt = 0 } = run
@@ -189,15 +205,19 @@ const beginRound = (run) => {
 }
 
 /**
- * Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run}
- * run @param {number} endedAt
+ * Tells the subscribers of a run that has ended, and then waits out its retention.
+ * @param {Run} run
+ * @param {number} endedAt
  */
 const linger = (run, endedAt) => {
   notify(run)
   wake(run, run.subscribers?.length ? Date.now() : endedAt + workflow.retentionMs)
 }
 
-/** The fields that a run loses when it ends. @type {(keyof Run)[]} */
+/**
+ * The fields that a run loses when it ends.
+ * @type {(keyof Run)[]}
+ */
 const WHILE_LIVE = [
   'wakeAt',
   'due',
@@ -214,8 +234,9 @@ const WHILE_LIVE = [
 ]
 
 /**
- * @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run:
- *   how its cleanup has ended
+ * @param {Run} run
+ * @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run: how its cleanup has
+ *   ended
  */
 export const endRun = (run, ending) => {
   const unfinished = run.firstCleanupError ?? (run.isInCleanup && { ...ABANDONED })
@@ -235,7 +256,10 @@ export const endRun = (run, ending) => {
   linger(run, endedAt)
 }
 
-/** Ends a cancelled run without running any more of its code. @param {Run} run */
+/**
+ * Ends a cancelled run without running any more of its code.
+ * @param {Run} run
+ */
 export const abandon = (run) => {
   log(`${ABANDONED.code}: ${ABANDONED.message}`)
   noteAbandoned(run)
@@ -243,8 +267,8 @@ export const abandon = (run) => {
 }
 
 /**
- * A further cancellation: abandons the run as soon as its cleanup has had its time. @param {Run}
- * run
+ * A further cancellation: abandons the run as soon as its cleanup has had its time.
+ * @param {Run} run
  */
 export const abandonSoon = (run) => {
   run.abandonAt = (run.cleanupAt ?? run.cancelledAt ?? 0) + CLEANUP_MS
@@ -252,7 +276,10 @@ export const abandonSoon = (run) => {
   else schedule(run)
 }
 
-/** Starts the time that the cleanup has. @param {Run} run */
+/**
+ * Starts the time that the cleanup has.
+ * @param {Run} run
+ */
 const beginCleanup = (run) => {
   delete run.isSettling
   run.cleanupAt = Date.now()
@@ -260,7 +287,8 @@ const beginCleanup = (run) => {
 }
 
 /**
- * Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run
+ * Notes what the run waits for, and decides whether it keeps its heap meanwhile.
+ * @param {Run} run
  */
 const rest = (run) => {
   const waits = [...pending.values()].filter(isStillAwaited)
@@ -284,7 +312,9 @@ const continueInNextEvent = (run) => {
 
 /**
  * Catches up with the journal, sends new steps, and ends, restarts or suspends the run. Throws the
- * run's failure. @param {Run} run @param {Entry} [fresh]
+ * run's failure.
+ * @param {Run} run
+ * @param {Entry} [fresh]
  */
 const execute = (run, fresh) => {
   delete run.isRestarting
@@ -364,7 +394,11 @@ export const advance = (run, fresh, isTrial = false) => {
   delete run.stopped
 }
 
-/** A run that may be resumed still records its inputs. @param {Run} run @param {Input} input */
+/**
+ * A run that may be resumed still records its inputs.
+ * @param {Run} run
+ * @param {Input} input
+ */
 export const takeInput = (run, input) => {
   if (hasEnded(run) && !isResumable(run)) return
   const entry = append(run, input)
@@ -373,7 +407,10 @@ export const takeInput = (run, input) => {
   if (!hasEnded(run)) advance(run, entry)
 }
 
-/** The instance's timer has fired. @param {Run} run */
+/**
+ * The instance's timer has fired.
+ * @param {Run} run
+ */
 export const wakeUp = (run) => {
   const time = Date.now()
   const { endedAt, due } = run

@@ -64,11 +64,20 @@ export const NativePromise = Promise
 export const { then } = Promise.prototype
 export const resolved = Promise.resolve()
 
-/** By their numbers, in order. @type {Map<number, PendingStep>} */
+/**
+ * By their numbers, in order.
+ * @type {Map<number, PendingStep>}
+ */
 export const pending = new Map()
-/** The pending steps that dispatch.js has yet to hand to the outbox. @type {Set<PendingStep>} */
+/**
+ * The pending steps that dispatch.js has yet to hand to the outbox.
+ * @type {Set<PendingStep>}
+ */
 export const unsent = new Set()
-/** Dropped requests, which the node has yet to be told to abort. @type {PendingStep[]} */
+/**
+ * Dropped requests, which the node has yet to be told to abort.
+ * @type {PendingStep[]}
+ */
 export const aborted = []
 /**
  * The steps that a cancellation has blocked. They throw RUN_CANCELLED once the steps in flight have
@@ -86,7 +95,10 @@ export const blockedSteps = []
  */
 export const series = new Map()
 
-/** @param {string} key @param {() => Promise<unknown>} task makes the requests */
+/**
+ * @param {string} key
+ * @param {() => Promise<unknown>} task makes the requests
+ */
 export const inSeries = (key, task) => {
   if (execution.cancellation === undefined) series.set(key, undefined)
   // Under revision 2 this promise is not traced (../old-data/marked/links.js), so the errors that
@@ -127,8 +139,9 @@ export const rejectBlockedSteps = () => {
 
 /**
  * Begins a step.
- * @param {Description} description @param {Progress['take']} take @param {Context} context of the
- *   code that asks for it
+ * @param {Description} description
+ * @param {Progress['take']} take
+ * @param {Context} context of the code that asks for it
  * @returns {PendingStep}
  */
 export const perform = ({ content, ...described }, take, context = policy.context()) => {
@@ -176,7 +189,10 @@ export const awaited = (describe, Type = NativePromise, onBegun = undefined) => 
   })
 }
 
-/** Ends a step without an entry of its own. @param {PendingStep} step */
+/**
+ * Ends a step without an entry of its own.
+ * @param {PendingStep} step
+ */
 export const drop = (step) => {
   if (!pending.delete(step.id)) return
   if (step.timer !== undefined) timers.delete(step.timer)
@@ -186,7 +202,11 @@ export const drop = (step) => {
   if (step.abort && !isSilent) aborted.push(step)
 }
 
-/** Drops a step, and gives it this outcome. @param {PendingStep} step @param {Outcome} outcome */
+/**
+ * Drops a step, and gives it this outcome.
+ * @param {PendingStep} step
+ * @param {Outcome} outcome
+ */
 export const conclude = (step, outcome) => {
   drop(step)
   step.take(outcome)
@@ -195,7 +215,8 @@ export const conclude = (step, outcome) => {
 /**
  * The idempotency key, by which a destination recognises the repetition of a step. It stays the
  * same after a backup is restored.
- * @param {{ id: number, retries?: number, repeated?: PendingStep }} step @returns {string}
+ * @param {{ id: number, retries?: number, repeated?: PendingStep }} step
+ * @returns {string}
  */
 export const idempotencyKey = ({ id, retries, repeated }) =>
   repeated ? idempotencyKey(repeated) : real.hash(`key ${start.seed} ${id} ${retries}`).slice(0, 32)

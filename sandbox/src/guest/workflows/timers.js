@@ -26,11 +26,18 @@ import { policy } from './policy.js'
  *   Node.js
  */
 
-/** By their ids. @type {Map<number, Timeout>} */
+/**
+ * By their ids.
+ * @type {Map<number, Timeout>}
+ */
 export const timers = new Map()
 export let lastTimer = 0
 
-/** @param {number} ms @param {Timeout['fire']} fire @param {number} [every] */
+/**
+ * @param {number} ms
+ * @param {Timeout['fire']} fire
+ * @param {number} [every]
+ */
 export const addTimer = (ms, fire, every, isCleanup = false) => {
   timers.set(++lastTimer, { due: now + ms, fire, every, isCleanup })
   return lastTimer
@@ -78,7 +85,9 @@ AbortSignal.timeout = (ms) => {
 /**
  * Fires the timers that are due until then. Timers that these set wait for a later entry, even
  * without a delay.
- * @param {number} until @param {(timer: Timeout) => boolean} isChosen @returns {Turns}
+ * @param {number} until
+ * @param {(timer: Timeout) => boolean} isChosen
+ * @returns {Turns}
  */
 export function* fireTimers(until, isChosen = () => true) {
   const due = [...timers]

@@ -34,23 +34,29 @@ const NO_RESPONSE = ['FETCH_FAILED', 'TIMEOUT']
 /** A response with such a status tells nothing about an earlier attempt. */
 const NOT_YET = [408, 409, 429, 502, 503, 504]
 
-/** The steps that were not begun, by their names. @type {Map<string, NotedStep>} */
+/**
+ * The steps that were not begun, by their names.
+ * @type {Map<string, NotedStep>}
+ */
 const refused = new Map()
 
 /**
- * The requests that were sent and got no response, by their digests. @type {Map<string, NotedStep>}
+ * The requests that were sent and got no response, by their digests.
+ * @type {Map<string, NotedStep>}
  */
 const unanswered = new Map()
 
 /**
  * The error of the latest step, if the code had caught the cancellation before, and that step was
- * refused too. @type {Error | undefined}
+ * refused too.
+ * @type {Error | undefined}
  */
 let lateRefusal
 
 /**
  * The first failure of a cleanup that the function may have caught, with the effects of its
- * entry. @type {{ thrown: unknown, effects: Effects } | undefined}
+ * entry.
+ * @type {{ thrown: unknown, effects: Effects } | undefined}
  */
 export let failedCleanup
 
@@ -63,7 +69,10 @@ export const noteFailedCleanup = (thrown) => {
 export const hasFailedEarlier = () =>
   failedCleanup !== undefined && failedCleanup.effects !== effects
 
-/** The latest step of a cleanup whose outcome the function has seen. @type {number | undefined} */
+/**
+ * The latest step of a cleanup whose outcome the function has seen.
+ * @type {number | undefined}
+ */
 export let cleanupStep
 
 /** @param {NotedStep} step */
@@ -78,7 +87,8 @@ export const noteRefused = (step) => {
 
 /**
  * Returns the error for a step that is refused now. A retry of an earlier step is expected, and no
- * sign of cleanup. @param {NotedStep} step
+ * sign of cleanup.
+ * @param {NotedStep} step
  */
 export const refusalOf = (step) => {
   const isRetry = refused.has(step.name) || unanswered.has(step.digest)
@@ -95,7 +105,8 @@ export const noteAdmitted = () => {
 
 /**
  * Records a step that ends after a cancellation without an outcome: as refused if it was not sent,
- * or as an unanswered request. @param {NotedStep} step
+ * or as an unanswered request.
+ * @param {NotedStep} step
  */
 export const noteInterrupted = (step) => {
   // Steps are numbered in order. Those after `sentBeforeCancellation`, up to
@@ -111,14 +122,16 @@ export const noteInterrupted = (step) => {
 }
 
 /**
- * Whether a request with this outcome may or may not have taken effect. @param {Outcome} outcome
+ * Whether a request with this outcome may or may not have taken effect.
+ * @param {Outcome} outcome
  */
 export const isUnknown = ({ error, isInDoubt }) =>
   isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
 
 /**
- * A conclusive response to the same request settles the earlier attempts too. @param {NotedStep}
- * step a request @param {Outcome} outcome its first
+ * A conclusive response to the same request settles the earlier attempts too.
+ * @param {NotedStep} step a request
+ * @param {Outcome} outcome its first
  */
 export const noteAnswer = (step, outcome) => {
   if (outcome.isInDoubt) unanswered.set(step.digest, step)
@@ -140,7 +153,9 @@ export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unan
 
 /**
  * The first few requests without a response, with short names, because each event stores
- * them. @param {Run} run @param {Map<number, NotedStep>} pending
+ * them.
+ * @param {Run} run
+ * @param {Map<number, NotedStep>} pending
  */
 export const requestsInFlight = ({ sent }, pending) => {
   const steps = pending
@@ -151,7 +166,8 @@ export const requestsInFlight = ({ sent }, pending) => {
 }
 
 /**
- * The run ends without its function, so the requests in flight get no response. @param {Run} run
+ * The run ends without its function, so the requests in flight get no response.
+ * @param {Run} run
  */
 export const noteAbandoned = (run) => {
   if (run.inFlight === undefined) return
@@ -163,7 +179,8 @@ export const noteAbandoned = (run) => {
 
 /**
  * The `cleanupError` of a cancelled function that has ended in this way, or undefined if its
- * cleanup has succeeded. @param {{ thrown?: unknown }} end
+ * cleanup has succeeded.
+ * @param {{ thrown?: unknown }} end
  */
 export const failureOfCleanup = (end) => {
   if ('thrown' in end && !isOwnCancellation(end.thrown)) return { thrown: end.thrown }

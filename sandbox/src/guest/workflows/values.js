@@ -7,7 +7,10 @@ import { host } from '../host.js'
 /** The instance's own `comet`. The function gets another one (comet.js). */
 export const real = globalThis.comet
 
-/** @param {string} code @param {string} message */
+/**
+ * @param {string} code
+ * @param {string} message
+ */
 export const coded = (code, message, error = new Error()) => Object.assign(error, { message, code })
 
 /** @type {(code: string, message: string) => never} */
@@ -15,7 +18,10 @@ export const refuse = (code, message) => {
   throw coded(code, message)
 }
 
-/** The digests of values that have the stack of an error in them. @type {Set<string>} */
+/**
+ * The digests of values that have the stack of an error in them.
+ * @type {Set<string>}
+ */
 export const withStack = new Set()
 
 /** @type {<Value>(value: Value, name: string, isCopied?: boolean) => Measured<Value>} */
@@ -39,7 +45,10 @@ export const millisOf = (duration) => {
   throw coded('DURATION_INVALID', found.message, new TypeError())
 }
 
-/** @param {unknown[]} args @returns {Arguments} */
+/**
+ * @param {unknown[]} args
+ * @returns {Arguments}
+ */
 export const packed = (args) => {
   const absent = args.flatMap((arg, index) => (arg === undefined ? index : []))
   return { value: args.map((arg) => arg ?? null), absent: absent.length === 0 ? undefined : absent }
@@ -52,14 +61,18 @@ export const unpacked = ({ value, absent }) =>
 /** @param {string} text */
 export const shortened = (text) => text.slice(0, 2_048).toWellFormed()
 
-/** The name of a step, as the journal has it. @param {string} name */
+/**
+ * The name of a step, as the journal has it.
+ * @param {string} name
+ */
 export const shortName = (name) => name.slice(0, 120).toWellFormed()
 
 /**
  * The messages of an error's causes. An SDK often says only that the connection has failed, and
  * keeps the reason as `cause`, or Stripe's as `detail`.
- * @param {{ cause?: unknown, detail?: unknown }} thrown @param {string} told the message so
- *   far @returns {string}
+ * @param {{ cause?: unknown, detail?: unknown }} thrown
+ * @param {string} told the message so far
+ * @returns {string}
  */
 const causesOf = (thrown, told, depth = 3) => {
   const cause = thrown.cause ?? thrown.detail
@@ -69,8 +82,8 @@ const causesOf = (thrown, told, depth = 3) => {
 }
 
 /**
- * Whether the error passes the test, or one that it wraps, as an SDK does. @type {(thrown: unknown,
- * test: (error: object) => boolean, depth?: number) => boolean}
+ * Whether the error passes the test, or one that it wraps, as an SDK does.
+ * @type {(thrown: unknown, test: (error: object) => boolean, depth?: number) => boolean}
  */
 export const wraps = (thrown, test, depth = 3) => {
   const error = Object(thrown)
@@ -84,12 +97,16 @@ export const wraps = (thrown, test, depth = 3) => {
 
 /**
  * Whether the error is this run's own cancellation. That of an awaited run has the property
- * `run`. @param {unknown} thrown
+ * `run`.
+ * @param {unknown} thrown
  */
 export const isOwnCancellation = (thrown) =>
   wraps(thrown, (error) => Object(error).code === 'RUN_CANCELLED' && !('run' in error))
 
-/** `String` throws for an object without a prototype. @param {unknown} value */
+/**
+ * `String` throws for an object without a prototype.
+ * @param {unknown} value
+ */
 const printed = (value) => {
   try {
     return String(value)
@@ -100,11 +117,15 @@ const printed = (value) => {
 
 /**
  * For the error of a call: where the method has failed. It is no property, because the code may put
- * the error into a step. @type {WeakMap<object, unknown>}
+ * the error into a step.
+ * @type {WeakMap<object, unknown>}
  */
 export const thrownPlaces = new WeakMap()
 
-/** @param {unknown} thrown @returns {CodedFailure & { thrownAt?: unknown }} */
+/**
+ * @param {unknown} thrown
+ * @returns {CodedFailure & { thrownAt?: unknown }}
+ */
 export const errorOf = (thrown) => {
   const error = Object(thrown)
   // A disposal has failed while another error was on its way, and this wrapper says nothing about

@@ -17,7 +17,10 @@ import { awaited, conclude, drop, isStillAwaited, pending } from './steps.js'
 import { addTimer } from './timers.js'
 import { millisOf } from './values.js'
 
-/** Signals that nothing has received yet. @type {Set<Entry<Signal>>} */
+/**
+ * Signals that nothing has received yet.
+ * @type {Set<Entry<Signal>>}
+ */
 export const signals = new Set()
 
 /** @param {PendingStep} step */
@@ -26,8 +29,10 @@ export const startTimer = (step) => {
 }
 
 /**
- * Ends the wait when the signal aborts. @param {PendingStep} step @param {AbortSignal}
- * signal @param {(error: unknown) => void} reject
+ * Ends the wait when the signal aborts.
+ * @param {PendingStep} step
+ * @param {AbortSignal} signal
+ * @param {(error: unknown) => void} reject
  */
 const abortWith = (step, signal, reject) => {
   const abort = () => {
@@ -45,7 +50,8 @@ const abortWith = (step, signal, reject) => {
 
 /**
  * Revisions 1 and 2 ignore the option `signal`.
- * @param {() => Description} describe @param {{ signal?: AbortSignal } | undefined} options
+ * @param {() => Description} describe
+ * @param {{ signal?: AbortSignal } | undefined} options
  */
 const wait = (describe, options) =>
   policy.wait((Type) => {
@@ -68,14 +74,20 @@ const wait = (describe, options) =>
     return [promise, begun]
   })
 
-/** @param {unknown} time @param {{ signal?: AbortSignal }} [options] */
+/**
+ * @param {unknown} time
+ * @param {{ signal?: AbortSignal }} [options]
+ */
 export const sleep = (time, options = undefined) =>
   wait(() => {
     const until = now + millisOf(time instanceof Date ? +time - now : time)
     return { kind: 'sleep', name: '', until, isWait: true }
   }, options)
 
-/** @param {unknown} wanted @returns {Pick<Description, 'name' | 'names' | 'content'>} */
+/**
+ * @param {unknown} wanted
+ * @returns {Pick<Description, 'name' | 'names' | 'content'>}
+ */
 const signalsOf = (wanted) => {
   if (typeof wanted === 'string') return { name: wanted }
   const names = Array.isArray(wanted) ? [...wanted] : []
@@ -87,8 +99,8 @@ const signalsOf = (wanted) => {
 }
 
 /**
- * @param {unknown} wanted a name, or several @param {{ timeout?: unknown, signal?: AbortSignal }}
- *   options
+ * @param {unknown} wanted a name, or several
+ * @param {{ timeout?: unknown, signal?: AbortSignal }} options
  */
 export const receive = (wanted, options = {}) =>
   wait(() => {
@@ -104,13 +116,14 @@ export const receive = (wanted, options = {}) =>
 
 /**
  * Hands over waiting signals, the oldest first. The function runs after each, which may decide a
- * race. @returns {Turns}
+ * race.
+ * @returns {Turns}
  */
 export function* deliverSignals() {
   while (signals.size > 0 && !execution.end) {
     /**
-     * The newest step for each name, or the oldest before revision 3. @type {Map<string,
-     * PendingStep>}
+     * The newest step for each name, or the oldest before revision 3.
+     * @type {Map<string, PendingStep>}
      */
     const byName = new Map()
     for (const step of pending.values())

@@ -74,7 +74,10 @@ const blockAndNote = (step) => {
   if (isStillAwaited(step)) noteRefusedWait(step.wait, step.kind)
 }
 
-/** Whether a step may begin although the run is cancelled. @param {PendingStep} step */
+/**
+ * Whether a step may begin although the run is cancelled.
+ * @param {PendingStep} step
+ */
 const mayBegin = (step) => {
   // A series is several requests with one Idempotency-Key, which count as one call in flight.
   // A short sleep of cleanup may be the timeout of a step that begins later in this turn, so
@@ -123,7 +126,10 @@ export const admitMarked = (step, frame) => {
   throw cancelled()
 }
 
-/** Aborts a `fetch` in flight, which cleanup may then repeat. @param {PendingStep} step */
+/**
+ * Aborts a `fetch` in flight, which cleanup may then repeat.
+ * @param {PendingStep} step
+ */
 const interruptRequest = (step) => {
   if (!step.hasOutcome)
     log(`the cancellation has interrupted ${step.name}, which may have taken effect`)
@@ -165,7 +171,10 @@ export const beginCancellation = () => {
   })
 }
 
-/** Phase 2. @returns {Turns} */
+/**
+ * Phase 2.
+ * @returns {Turns}
+ */
 function* throwCancellation() {
   if (responseTimer !== undefined) timers.delete(responseTimer)
   // A timer in a `catch` block may last for days, so those of cleanup fire now.

@@ -36,7 +36,10 @@ const LONGEST_SLEEP_MS = 3_600_000
 /** Whether a step of cleanup has failed: the latest step, or any since the cancellation. */
 let hasStepFailed = false
 
-/** @param {{ isCleanup: boolean, kind: string }} step @param {Outcome} outcome its first */
+/**
+ * @param {{ isCleanup: boolean, kind: string }} step
+ * @param {Outcome} outcome its first
+ */
 export const noteOutcome = ({ isCleanup, kind }, { error, value }) => {
   const isFailure = error !== undefined || (kind === 'fetch' && Object(value).status >= 400)
   hasStepFailed =
@@ -77,7 +80,10 @@ export const noteAbandonedCleanup = (what, site = Object.assign(new Error(), { s
   }
 }
 
-/** @param {CleanupWait | undefined} wait @param {string} kind */
+/**
+ * @param {CleanupWait | undefined} wait
+ * @param {string} kind
+ */
 export const noteRefusedWait = (wait, kind) => {
   if (wait === undefined || (wait.scope?.isPause && !isCleanupInProgress(wait))) return
   const rule =
@@ -113,5 +119,8 @@ const isFromNewWork = (thrown, depth = 3) =>
   origins.get(Object(thrown)) === false ||
   (depth > 0 && !hasStepFailed && thrown instanceof Error && isFromNewWork(thrown.cause, depth - 1))
 
-/** Cleanup that throws a declined payment's error again has not failed. @param {unknown} thrown */
+/**
+ * Cleanup that throws a declined payment's error again has not failed.
+ * @param {unknown} thrown
+ */
 export const isCleanupFailure = (thrown) => !isOwnCancellation(thrown) && !isFromNewWork(thrown)

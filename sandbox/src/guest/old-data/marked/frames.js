@@ -66,14 +66,14 @@ const CANCELLED_ROUNDS = 1_000
 const STATES = 100
 
 /**
- * Whether each error has come from cleanup. The first frame that sees it decides. @type
- * {WeakMap<object, boolean>}
+ * Whether each error has come from cleanup. The first frame that sees it decides.
+ * @type {WeakMap<object, boolean>}
  */
 export const origins = new WeakMap()
 
 /**
- * Whether `thrown` is the error of a cancellation, also of another run's. @type {(thrown: unknown,
- * depth?: number) => boolean}
+ * Whether `thrown` is the error of a cancellation, also of another run's.
+ * @type {(thrown: unknown, depth?: number) => boolean}
  */
 const isCancellation = (thrown, depth = 3) => {
   const { code, cause, detail } = Object(thrown)
@@ -83,8 +83,8 @@ const isCancellation = (thrown, depth = 3) => {
 }
 
 /**
- * The frames of the author's code that wait, and that a cancellation may have to interrupt. @type
- * {Set<Frame>}
+ * The frames of the author's code that wait, and that a cancellation may have to interrupt.
+ * @type {Set<Frame>}
  */
 export const suspended = new Set()
 
@@ -101,7 +101,10 @@ export class Frame extends Link {
   outerBlocks = 0
   /** @type {Scope | undefined} */
   scope
-  /** The scope of the frame's caller. @type {Scope | undefined} */
+  /**
+   * The scope of the frame's caller.
+   * @type {Scope | undefined}
+   */
   outerScope
   /**
    * Whether the frame has left a `try` in which the cancellation came, or is in a state that
@@ -109,13 +112,16 @@ export class Frame extends Link {
    */
   hasPassed = false
   isRepeating = false
-  /** The latest error that it has seen. @type {unknown} */
+  /**
+   * The latest error that it has seen.
+   * @type {unknown}
+   */
   error
   /** Whether the frame follows `comet.restart()`, and so has no effect. */
   isOver = false
   /**
-   * The site of the first `.catch` or `.finally` callback that has led here. @type {number |
-   * undefined}
+   * The site of the first `.catch` or `.finally` callback that has led here.
+   * @type {number | undefined}
    */
   origin
   /**
@@ -123,12 +129,15 @@ export class Frame extends Link {
    * race.
    */
   isInTry = false
-  /** Ends its current wait with an error. @type {((error: unknown) => void) | undefined} */
+  /**
+   * Ends its current wait with an error.
+   * @type {((error: unknown) => void) | undefined}
+   */
   interrupt
 
   /**
-   * @param {Frame | undefined} parent @param site numbers the author's functions from 1. Code of
-   *   packages is never told
+   * @param {Frame | undefined} parent
+   * @param site numbers the author's functions from 1. Code of packages is never told
    */
   constructor(parent, site = 0) {
     super()
@@ -162,7 +171,10 @@ export class Frame extends Link {
     )
   }
 
-  /** @override @type {Link['count']} */
+  /**
+   * @override
+   * @type {Link['count']}
+   */
   count(waiters, listeners) {
     super.count(waiters, listeners)
     if (this.interrupt) this.suspend(this.interrupt)
@@ -191,7 +203,9 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks the operand of an `await`. @param {unknown} value @param use an index of IGNORED_BY_USE
+   * Marks the operand of an `await`.
+   * @param {unknown} value
+   * @param use an index of IGNORED_BY_USE
    */
   wait(value, use = 0, isInTry = false) {
     // The next job either continues after the `await`, or calls the `then` of a foreign promise,
@@ -228,7 +242,8 @@ export class Frame extends Link {
   /**
    * A thenable, such as a library's result type, has no link. The frame that settles it knows
    * whether it has caught the cancellation.
-   * @param {unknown} thenable @param {PromiseLike<unknown>['then']} adopt
+   * @param {unknown} thenable
+   * @param {PromiseLike<unknown>['then']} adopt
    */
   adopted(thenable, adopt) {
     /** @type {(resolve: (value: unknown) => void, reject: (error: unknown) => void) => unknown} */
@@ -246,8 +261,9 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks an error that leaves a block, or that a promise brings. @param {unknown} error @param
-   * {Link} [source]
+   * Marks an error that leaves a block, or that a promise brings.
+   * @param {unknown} error
+   * @param {Link} [source]
    */
   threw(error, source) {
     this.error = error
@@ -258,7 +274,8 @@ export class Frame extends Link {
 
   /**
    * Marks what the frame returns. The engine would adopt a promise by its `then`, and so count as a
-   * waiter for ever. @param {unknown} value
+   * waiter for ever.
+   * @param {unknown} value
    */
   follow(value) {
     const source = linkOf(value)
@@ -278,7 +295,8 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks the iterable of a `for await`. @param {AsyncIterable<unknown> & Iterable<unknown>} items
+   * Marks the iterable of a `for await`.
+   * @param {AsyncIterable<unknown> & Iterable<unknown>} items
    */
   each(items, isInTry = false) {
     const isAsync = items[Symbol.asyncIterator] != null
@@ -315,7 +333,10 @@ export class Frame extends Link {
     if (this.isInFirstHandler) this.scope = { hasStep: false, isPause: true }
   }
 
-  /** Marks a `catch` block whose `try` awaits something. @param {number} told */
+  /**
+   * Marks a `catch` block whose `try` awaits something.
+   * @param {number} told
+   */
   caught(told) {
     if (execution.cancellation) this.tell(told)
   }
@@ -329,14 +350,17 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks its end. That code follows whether the `try` fails or not, as a `finally` does. @param
-   * {boolean} hasBegunInTime
+   * Marks its end. That code follows whether the `try` fails or not, as a `finally` does.
+   * @param {boolean} hasBegunInTime
    */
   passed(hasBegunInTime) {
     if (hasBegunInTime && execution.cancellation) this.hasPassed = true
   }
 
-  /** Marks the beginning of a loop. @returns {Loop} */
+  /**
+   * Marks the beginning of a loop.
+   * @returns {Loop}
+   */
   loop() {
     return {
       wasCleanup: this.isCleanup,
@@ -346,14 +370,20 @@ export class Frame extends Link {
     }
   }
 
-  /** Marks the end of each round. @param {Loop} loop */
+  /**
+   * Marks the end of each round.
+   * @param {Loop} loop
+   */
   round(loop) {
     if (!execution.isCancellationThrown || loop.wasCleanup) return
     this.isRepeating ||= this.told > 0
     if (++loop.rounds > CANCELLED_ROUNDS) throw cancelled()
   }
 
-  /** Marks a `catch` block that sets the state of a machine. @param {Loop} loop */
+  /**
+   * Marks a `catch` block that sets the state of a machine.
+   * @param {Loop} loop
+   */
   turn(loop) {
     loop.hasTurned = true
     // A state that runs into the cancellation would do so in every round.
@@ -362,7 +392,9 @@ export class Frame extends Link {
 
   /**
    * Marks code that the state has chosen. It compensates if only an error has led to this state.
-   * @param {Loop} loop @param {unknown} value @returns {Outer}
+   * @param {Loop} loop
+   * @param {unknown} value
+   * @returns {Outer}
    */
   branch(loop, value) {
     const outer = this.loop()
@@ -386,8 +418,9 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks a part of a `catch` block that leaves the loop, and so runs only once. @param {Loop}
-   * loop @returns {Outer}
+   * Marks a part of a `catch` block that leaves the loop, and so runs only once.
+   * @param {Loop} loop
+   * @returns {Outer}
    */
   giveUp({ wasRepeating }) {
     const outer = this.loop()
@@ -395,7 +428,10 @@ export class Frame extends Link {
     return outer
   }
 
-  /** Marks the end of a loop or of a branch. @param {Outer} outer */
+  /**
+   * Marks the end of a loop or of a branch.
+   * @param {Outer} outer
+   */
   exit({ wasRepeating, hadPassed }) {
     this.isRepeating = wasRepeating
     this.hasPassed = hadPassed
@@ -417,8 +453,9 @@ export const within = (frame, task) => {
 }
 
 /**
- * Marks a call of an async function. @type {(site: number, hasCode: boolean, args: unknown[], body:
- * (...args: unknown[]) => object) => object}
+ * Marks a call of an async function.
+ * @type {(site: number, hasCode: boolean, args: unknown[], body: (...args: unknown[]) => object) =>
+ *   object}
  */
 export const callInFrame = (site, hasCode, args, body) => {
   const frame = new Frame(current, site)
@@ -431,7 +468,8 @@ export const callInFrame = (site, hasCode, args, body) => {
 
 /**
  * Marks the call by which a handler repeats its function. That is new work, unless cleanup has
- * called the function. @param {() => unknown} call
+ * called the function.
+ * @param {() => unknown} call
  */
 export const retry = (call) => {
   if (!current.isInFirstHandler) return call()

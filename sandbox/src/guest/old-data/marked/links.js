@@ -17,7 +17,8 @@ const LINK = Symbol('link')
 
 export class Link {
   /**
-   * How many links want its value. Undefined until there has been one. @type {number | undefined}
+   * How many links want its value. Undefined until there has been one.
+   * @type {number | undefined}
    */
   waiters
   /** How many links, lost or not, lead to code that runs when the value comes. */
@@ -44,20 +45,30 @@ export class Link {
     return this.hasCode || this.listeners > 0 ? 1 : 0
   }
 
-  /** Adds to its own counts. @param {number | undefined} waiters @param {number} listeners */
+  /**
+   * Adds to its own counts.
+   * @param {number | undefined} waiters
+   * @param {number} listeners
+   */
   count(waiters, listeners) {
     if (waiters !== undefined) this.waiters = (this.waiters ?? 0) + waiters
     this.listeners += listeners
   }
 
-  /** Begins to wait for the source. @param {Link | undefined} source */
+  /**
+   * Begins to wait for the source.
+   * @param {Link | undefined} source
+   */
   hold(source) {
     if (source === undefined) return
     this.sources.push(source)
     recount(source, this.asWaiter, this.asListener)
   }
 
-  /** Stops waiting for it. @param {Link | undefined} source */
+  /**
+   * Stops waiting for it.
+   * @param {Link | undefined} source
+   */
   release(source) {
     const at = source === undefined ? -1 : this.sources.lastIndexOf(source)
     if (at < 0) return
@@ -91,10 +102,13 @@ const recount = (first, waiters, listeners) => {
 }
 
 /**
- * A WeakMap would keep a link for ever, because a link refers to its promise. @type {<Type extends
- * object>(promise: Type, link: Link) => Type}
+ * A WeakMap would keep a link for ever, because a link refers to its promise.
+ * @type {<Type extends object>(promise: Type, link: Link) => Type}
  */
 export const linked = (promise, link) => Object.defineProperty(promise, LINK, { value: link })
 
-/** @param {unknown} value @returns {Link | undefined} */
+/**
+ * @param {unknown} value
+ * @returns {Link | undefined}
+ */
 export const linkOf = (value) => (value instanceof Promise ? Reflect.get(value, LINK) : undefined)

@@ -16,10 +16,16 @@ import { Link } from './links.js'
 
 const RECENT_LOSERS = 16
 
-/** The waits whose counts have changed in this turn. @type {Set<WaitLink>} */
+/**
+ * The waits whose counts have changed in this turn.
+ * @type {Set<WaitLink>}
+ */
 const recounted = new Set()
 
-/** The latest parked receives with code behind them. @type {WaitLink[]} */
+/**
+ * The latest parked receives with code behind them.
+ * @type {WaitLink[]}
+ */
 const losers = []
 
 export class WaitLink extends Link {
@@ -31,7 +37,10 @@ export class WaitLink extends Link {
     this.step = step
   }
 
-  /** @override @type {Link['count']} */
+  /**
+   * @override
+   * @type {Link['count']}
+   */
   count(waiters, listeners) {
     super.count(waiters, listeners)
     this.step.waiters = this.waiters

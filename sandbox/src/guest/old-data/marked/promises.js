@@ -45,8 +45,10 @@ class Group extends Frame {
   }
 
   /**
-   * A promise of the group has settled. @param {Frame} member @param {boolean} isRejected @param
-   * {unknown} result
+   * A promise of the group has settled.
+   * @param {Frame} member
+   * @param {boolean} isRejected
+   * @param {unknown} result
    */
   hear({ told }, isRejected, result) {
     const { kind } = this
@@ -69,7 +71,9 @@ let isInFinally = false
 /**
  * Replaces `then`. The derived promise gets a frame, which waits for this promise, runs the
  * callback, and learns whether it has caught the cancellation.
- * @this {Promise<unknown>} @param {Callback} [onValue] @param {Callback} [onError]
+ * @this {Promise<unknown>}
+ * @param {Callback} [onValue]
+ * @param {Callback} [onError]
  */
 function tracedThen(onValue, onError) {
   const source = linkOf(this)
@@ -106,7 +110,10 @@ const tracePromises = () => {
   Object.assign(Promise.prototype, {
     // biome-ignore lint/suspicious/noThenProperty: it is that of promises
     then: tracedThen,
-    /** @this {Promise<unknown>} @param {() => void} callback */
+    /**
+     * @this {Promise<unknown>}
+     * @param {() => void} callback
+     */
     finally(callback) {
       isInFinally = true
       try {
@@ -119,7 +126,10 @@ const tracePromises = () => {
   for (const kind of /** @type {const} */ (['race', 'any', 'all', 'allSettled'])) {
     /** @type {(items: unknown[]) => Promise<unknown>} */
     const native = Promise[kind]
-    /** @this {PromiseConstructor} @param {Iterable<unknown>} items */
+    /**
+     * @this {PromiseConstructor}
+     * @param {Iterable<unknown>} items
+     */
     function value(items) {
       const group = new Group(kind)
       let all
@@ -139,8 +149,8 @@ const tracePromises = () => {
 }
 
 /**
- * Marks the author's `new Promise`, which is often a race or a wait. @param {(resolve: Callback,
- * reject: Callback) => void} executor
+ * Marks the author's `new Promise`, which is often a race or a wait.
+ * @param {(resolve: Callback, reject: Callback) => void} executor
  */
 const construct = (executor) => {
   if (typeof executor !== 'function') return new Promise(executor)
@@ -164,12 +174,16 @@ const construct = (executor) => {
 }
 
 /**
- * Marks the author's argument of `.then`, `.catch` or `.finally`. @param {unknown} callback @param
- * {number} site
+ * Marks the author's argument of `.then`, `.catch` or `.finally`.
+ * @param {unknown} callback
+ * @param {number} site
  */
 const markCallback = (callback, site, isHandler = false, isInert = false, isPause = false) => {
   if (typeof callback !== 'function') return callback
-  /** @this {unknown} @param {unknown[]} args */
+  /**
+   * @this {unknown}
+   * @param {unknown[]} args
+   */
   function marked(...args) {
     const frame = new Frame(current, site)
     // A handler that has led to itself, as `.finally(next)` does in a queue, is a loop.
@@ -201,7 +215,10 @@ export const marks =
   rules === 2
     ? {
         call: callInFrame,
-        /** For an async generator. @param {number} site */
+        /**
+         * For an async generator.
+         * @param {number} site
+         */
         frame: (site) => Object.assign(new Frame(current, site), { hasCode: true }),
         promise: construct,
         callback: markCallback,
