@@ -32,6 +32,7 @@ const setOf = (items) => {
 }
 
 /**
+ * Replaces the arrays that the plan names by maps and sets, the innermost first.
  * @param {Container} container
  * @param {Plan} plan
  */

@@ -66,7 +66,7 @@ interface Rows {
   within(prefix: unknown): Rows
 }
 
-/** Who has caused the event (packages/ordered/aso/src/object.ts). */
+/** The caller of the event (packages/ordered/aso/src/object.ts). */
 interface Caller {
   id?: string
   address?: string
@@ -111,7 +111,7 @@ interface HttpRequest {
   body?: Uint8Array
 }
 
-/** `ResponsePart`, in the same file. */
+/** `ResponsePart`, in packages/dht/model/src/requests/http.ts. */
 interface HttpResponsePart {
   head?: { status: number; statusText: string; headers: string[][] }
   body?: Uint8Array

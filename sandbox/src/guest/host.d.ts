@@ -28,14 +28,14 @@ export const DOMException:
     ) => { name: string; message: string; stack?: string })
   | undefined
 
-/** From the streams, of either kind. */
+/** From streams/first.js or streams/standard.js, whichever is installed. */
 export const streams: {
   isDisturbed(stream: object): boolean
   /** A stream of these bytes, which may be detached. */
   ofBytes(bytes: Uint8Array): InstanceType<typeof ReadableStream>
 }
 
-/** From dom.js. */
+/** From dom.js: set if the bundle's events and signals follow the DOM standard. */
 export const followsDom: true | undefined
 
 /** From events.js, for the workflow engine. */
@@ -71,7 +71,10 @@ export function onLoaded(listener: (object: Fields | undefined) => void): void
  */
 export function report(action: { type: string; [field: string]: unknown }): void
 
-/** Has `around` run each copying of data that a handler sends or answers. */
+/**
+ * The host copies the data that a handler sends or answers. From now on, each such copy is made
+ * inside `around`.
+ */
 export function aroundCopies(around: <Result>(task: () => Result) => Result): void
 
 export type Fields = Record<PropertyKey, unknown>
@@ -89,8 +92,8 @@ export interface FieldDeclaration {
 export function provideReads(methods: Reads): void
 
 /**
- * Asks the node for the result of a method of the instance with this key, or of a query function of
- * the class with this name.
+ * Calls another object. With the type `object`, it calls a method of the instance with this key.
+ * With `queries`, it calls a query function of the class whose name is `key`.
  */
 export function read(type: keyof Reads, key: string, call: object): Promise<unknown>
 
@@ -100,7 +103,7 @@ export function read(type: keyof Reads, key: string, call: object): Promise<unkn
  */
 export function collate(key: string, a: unknown, b: unknown): number | undefined
 
-/** Throws where `Intl` is forbidden. */
+/** Throws where `Intl` is forbidden. `isReading` is false if a formatter is only being created. */
 export function needLocales(isReading: boolean): void
 
 /** Whether the event is a merge or a validation. */
@@ -109,7 +112,9 @@ export function isPure(): boolean
 /** Whether the module's top level runs. */
 export function isLoading(): boolean
 
-/** The bytes before the end, the limit or the first error (../web/byte-text.ts). */
+/**
+ * The decoded bytes, the number of characters read, and the error, if any (../web/byte-text.ts).
+ */
 export type Decoded = [bytes: Uint8Array, read: number, error: string | null]
 
 /**

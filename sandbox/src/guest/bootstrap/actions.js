@@ -34,14 +34,20 @@ export const spend = () => {
   spent++
 }
 
-/** @param {{ type: string, [field: string]: unknown }} action */
+/**
+ * Adds an action, and counts it against the event's limit.
+ * @param {{ type: string, [field: string]: unknown }} action
+ */
 export const act = (action) => {
   spend()
   if (actions === undefined) actions = []
   define(actions, actions.length, action, true, true)
 }
 
-/** @type {Services['report']} */
+/**
+ * Adds an action without counting it.
+ * @type {Services['report']}
+ */
 export const report = (action) => {
   if (actions === undefined) actions = []
   define(actions, actions.length, action, true, true)
@@ -57,6 +63,7 @@ export const withdraw = (type) => {
   for (let index = 0; index < all.length; index++) if (all[index].type !== type) report(all[index])
 }
 
+/** Copies a value to the host. The script of `crdt` wraps it, with `aroundCopies`. */
 let copyOut = copy
 
 /** @type {Services['aroundCopies']} */
@@ -65,8 +72,9 @@ export const aroundCopies = (around) => {
 }
 
 /**
- * Fixes a value as it is now, so that later changes do not affect an action. Returns a valid
- * primitive itself, or else [the index of a copy on the host].
+ * Captures a value as it is now, so that later changes do not affect an action. A valid primitive
+ * is returned as it is. Any other value is copied to the host, and the result is
+ * `[the index of the copy]`.
  * @param {unknown} value
  * @param {string} name for errors
  * @param {boolean} [isOfCall]
@@ -90,7 +98,10 @@ export const snapshot = (value, name, isOfCall) => {
   ]
 }
 
-/** @param {string} line */
+/**
+ * Logs a line twice: as an action, and on the host, which needs it if the handler fails.
+ * @param {string} line
+ */
 export const logLine = (line) => {
   const cut = apply(toWellFormed, apply(slice, line, [0, MAX_TEXT]), [])
   note(cut)

@@ -18,7 +18,8 @@ export const NativeString = String
 const NativeTypeError = TypeError
 
 /**
- * Sets a property without running a setter that the object's code has put on a prototype.
+ * Sets a property without running a setter that the object's code has put on a prototype. So
+ * `define(array, array.length, item, true, true)` is a safe `push`.
  * @type {<Target>(object: Target, name: PropertyKey, value: unknown, enumerable: boolean, writable:
  *   boolean) => Target}
  */
@@ -54,7 +55,7 @@ for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 't
   define(Iterator.prototype, name, helper, false, true)
 }
 
-/** A TypeError with a code. */
+/** A TypeError with a `code`, which is ARGUMENT_INVALID by default. */
 export const Failure = /** @type {new (message: string, code?: string) => TypeError} */ (
   /** @type {unknown} */ (
     /**

@@ -9,6 +9,8 @@ const cache = create(null)
 export let hasUsedCache = false
 
 /**
+ * Checks a call of the cache, and records that the event has used it. `what` names the call in
+ * errors.
  * @param {string} what
  * @param {unknown} name
  */

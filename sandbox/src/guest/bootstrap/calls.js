@@ -1,7 +1,7 @@
 // `comet.get`, `put`, `delete`, `lookup`, and reads of other instances: the calls that a handler
 // awaits. Each call is queued here, inside the interpreter. The host fetches the new calls with
 // `requested`, and later settles their promises with `answer`.
-// `spend` counts a call against the event's limit, `snapshot` fixes its data as it is now, and
+// `spend` counts a call against the event's limit, `snapshot` captures its data as it is now, and
 // `announce` gets its id. `pure` code, such as a merge, may not call. `define` and
 // `__proto__: null` keep out the setters that the object's code may have put on prototypes. `self`
 // is the handler's `this`.
@@ -29,6 +29,7 @@ let requests
 const waiting = create(null)
 
 /**
+ * Queues a call, and returns the promise of its result.
  * @type {(type: string, key: unknown, nodes?: unknown, value?: unknown, payload?: unknown) =>
  *   Promise<unknown>}
  */
@@ -54,8 +55,10 @@ const ask = (type, key, nodes, value, payload) => {
 }
 
 /**
- * A put defaults to the object's own key, as in Comet. `ask` finds that case, so a put with a key
- * costs no further instructions.
+ * Handles a call whose first argument is not a key. As in Comet, `comet.put(this, nodes)` and
+ * `comet.put(undefined, this, nodes)` put the object under its own key. Any other such call throws.
+ * This is tested only after `ask` has found no key, so that a put with a key costs no further
+ * instructions.
  * @type {(type: string, first: unknown, second: unknown, third: unknown) => Promise<unknown>} with
  *   the arguments of `comet.put`
  */
@@ -70,6 +73,7 @@ const askWithoutKey = (type, first, second, third) => {
 /** @typedef {ArrayLike<string | { id?: unknown }>} Nodes */
 
 /**
+ * The ids of the nodes that a call names. `what` names the call in errors.
  * @param {string} what
  * @param {Nodes} nodes
  */
@@ -128,6 +132,7 @@ export const readServices = {
   read: (type, key, call) => ask(type, key, undefined, undefined, call)
 }
 
+/** For the host: removes and returns the calls that were queued since it last asked. */
 export const requested = () => {
   const taken = requests
   requests = undefined
@@ -135,6 +140,7 @@ export const requested = () => {
 }
 
 /**
+ * For the host: settles the promises of these calls.
  * @param {{ id: number, ok: boolean, value?: unknown, code?: string, message?: string }[]} results
  */
 export const answer = (results) => {

@@ -33,6 +33,7 @@ const tagOf = /** @type {() => string | undefined} */ (
 )
 
 /**
+ * Calls a host function whose operands must be strings or byte arrays.
  * @type {<Result>(native: (operands: unknown[]) => [Result] | undefined, what: string, operands:
  *   unknown[]) => Result}
  */

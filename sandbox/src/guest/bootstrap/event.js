@@ -16,21 +16,27 @@ export let pure = 'load'
 export let key
 /** @type {Caller | undefined} */
 export let caller
-/** @type {unknown[] | undefined} */
+/**
+ * The network coordinates of the caller and of the node, once they have been fetched.
+ * @type {unknown[] | undefined}
+ */
 let places
 
 /** @type {(() => void) | undefined} */
 let refusalListener
 
 /**
- * Has the listener called before each further refusal of this event.
+ * From now on, `impure` calls the listener before it throws (timers.js).
  * @param {() => void} listener
  */
 export const onRefusal = (listener) => {
   refusalListener = listener
 }
 
-/** @type {(what: string) => never} */
+/**
+ * Throws the error for using `what`, such as the clock, in code that must be deterministic.
+ * @type {(what: string) => never}
+ */
 export const impure = (what) => {
   refusalListener?.()
   throw new Failure(
@@ -81,6 +87,8 @@ export const callerPrototype = {
 export const noLocal = new Proxy({}, new Proxy({}, { __proto__: null, get: withholdLocal }))
 
 /**
+ * For the host: installs an event. `first` and `second` are the handler's arguments, and `callerAt`
+ * is the index in `event` of the one that may be the caller.
  * @param {[local: unknown, first: unknown, second: unknown, pure: Purity, callerAt: number,
  *   isLocalWithheld: boolean, key: string]} event
  */

@@ -21,14 +21,17 @@ export let hasReadLocales = false
 /**
  * Called before each use of `Intl`, and throws in merges and validations. Locale data differs
  * between versions of Node.js, so replicas could disagree.
- * @param {boolean} isReading
+ * @param {boolean} isReading false if a formatter is only being created
  */
 export const needLocales = (isReading) => {
   if (loading) hasReadLocales ||= isReading
   else if (pure) impure('Intl')
 }
 
-/** @type {Check} */
+/**
+ * Throws unless the method `name` is called for English, with no option but the time zone UTC.
+ * @type {Check}
+ */
 const checkLocale = (name, locales, options) => {
   const locale = isArray(locales) ? locales[0] : locales
   const names = options === undefined ? [] : ownKeys(options)
@@ -57,6 +60,7 @@ const checkCase = (name, locales) => {
 }
 
 /**
+ * Replaces a method by one that calls `check` first.
  * @type {<Name extends string>(prototype: Record<Name, () => string>, name: Name, check: Check) =>
  *   void}
  */

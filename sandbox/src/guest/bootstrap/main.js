@@ -33,8 +33,9 @@ import { answered, forgetAnswer } from './replies.js'
 import { examine } from './values.js'
 
 /**
- * The event's output, apart from the state. A class's hidden record of its migrations is hidden
- * again, after `wrap`.
+ * The event's output, apart from the state. `wrap` has made the state's private fields and its
+ * record of migrations enumerable. They are hidden again here, because the reply may contain
+ * `this`.
  * @param {unknown} reply
  */
 const collect = (reply) => {
@@ -49,8 +50,9 @@ const collect = (reply) => {
 
 /**
  * The state, ready to be serialised, including private fields and the hidden record of a class's
- * migrations (object.js). If the instance has no private fields, its names are checked only in a
- * second call, which the host makes if it finds a `#` among them.
+ * migrations (object.js). A public field must not have a name that begins with `#`. If the instance
+ * has private fields, the first call checks that. If it has none, the check is left to a second
+ * call, which the host makes only if it finds a `#` in the serialised names.
  * @param {unknown} state
  * @param {boolean} [isFirstCall]
  */
@@ -60,6 +62,10 @@ const wrap = (state, isFirstCall = true) => {
   return [withPrivates(/** @type {typeof self} */ (state), self, hidden)]
 }
 
+/**
+ * Resets all that belongs to one event, because a heap that is kept for `comet.cached` also runs
+ * the next. Returns whether the cache holds anything.
+ */
 const endEvent = () => {
   forgetEvent()
   forgetActions()

@@ -85,7 +85,10 @@ tryToDefine(objectPrototype, '__proto__', {
   set: getOwnPropertyDescriptor(guarded, '__proto__')?.set
 })
 
-/** @param {Fields} prototype of a class */
+/**
+ * Makes the methods of a class and of its base classes read-only.
+ * @param {Fields} prototype of a class
+ */
 const protectMethods = (prototype) => {
   for (let at = prototype; at !== null && at !== objectPrototype; at = getPrototypeOf(at)) {
     const names = ownKeys(at)
@@ -96,7 +99,8 @@ const protectMethods = (prototype) => {
 }
 
 /**
- * Includes other spellings, such as `OnGet`, so that the node can refuse them in new code.
+ * Whether a method's name looks like that of a handler. This includes misspellings, such as
+ * `OnGet`, so that the node can refuse them in new code.
  * @param {string} name
  */
 const mayBeHandler = (name) => {
@@ -214,8 +218,9 @@ export const receive = (object, mayHaveMarks) => {
 }
 
 /**
- * Lets the adapter of a class work on the stored form of `this`. Returns whether the fields were
- * hidden.
+ * Switches the private fields of `this` between their hidden and their stored form (privates.js).
+ * The code that is bundled with a class uses this to work on the stored form. Returns whether the
+ * fields were hidden before.
  * @param {boolean} isHidden
  */
 export const switchPrivates = (isHidden) => {

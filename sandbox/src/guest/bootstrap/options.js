@@ -1,15 +1,17 @@
 // Finds unknown options when a call of `comet` runs, wherever the code has built them.
 //
-// Stored code has to keep running, and only the compiler of classes marks code as new. So the call
-// fails in a class with that mark, and all other code gets a warning.
+// An unknown option fails the call only in a class that the compiler has flagged (`refusesOptions`,
+// in object.js). All other code gets a warning: it may have been stored before this check existed,
+// and has to keep running.
 import { log } from './actions.js'
 import { apply, Failure, keys, slice, toWellFormed } from './built-ins.js'
 import { web } from './host.js'
 import { refusesOptions } from './object.js'
 
 /**
- * An option that is undefined counts as absent.
- * @param {string} owner
+ * Throws or warns for the first option that is not in `known`. An option that is undefined counts
+ * as absent.
+ * @param {string} owner the call that takes the options, for the message
  * @param {any} options
  * @param {Record<string, unknown>} known without a prototype
  */

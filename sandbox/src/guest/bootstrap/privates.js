@@ -84,6 +84,7 @@ const markedNames = (state) => {
 }
 
 /**
+ * Moves a field's value to its symbol, and leaves an empty property in its place.
  * @param {Instance} state
  * @param {string} name
  */

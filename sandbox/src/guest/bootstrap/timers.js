@@ -19,15 +19,15 @@ const momentOf = (date) => {
 }
 
 /**
- * Of the code that must be pure, only a merge may use timers. A stored merge may catch the error of
- * a helper that clears a timer and then sets it from the clock. That helper fails halfway, and must
- * neither leave the timer cleared nor end the merge.
+ * Called when code that must be deterministic uses a timer. Only a merge may do that.
  * @param {string} call
  */
 const beginPure = (call) => {
   if (pure !== 'merge') impure(call)
+  // Stored code may catch the error of a helper that clears a timer and then sets it from the
+  // clock. In a merge that helper fails halfway, and must not leave the timer cleared.
   onRefusal(() => withdraw('clearTimer'))
-  // The interpreter's own refusal cannot be caught.
+  // The interpreter's own refusal of the clock cannot be caught, so it is replaced by one that can.
   tryToDefine(NativeDate, 'now', { __proto__: null, value: () => impure('Date.now()') })
 }
 

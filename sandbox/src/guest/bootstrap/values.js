@@ -53,7 +53,10 @@ const iterators = Iterator.prototype
 const [maps, sets] = [Map.prototype, Set.prototype]
 const [forEachEntry, forEachMember] = [maps.forEach, sets.forEach]
 
-/** @param {object} value */
+/**
+ * How a message names an object, such as "an instance of RegExp".
+ * @param {object} value
+ */
 const kind = (value) => {
   const prototype = getPrototypeOf(value)
   const property =
@@ -79,7 +82,10 @@ const isNonValue = (value) => {
   return false
 }
 
-/** @type {(collection: object, isMap: boolean, path: string, depth: number) => string} */
+/**
+ * Like `inspect`, for the items of a Map or a Set.
+ * @type {(collection: object, isMap: boolean, path: string, depth: number) => string}
+ */
 const inspectItems = (collection, isMap, path, depth) => {
   let problem = ''
   let index = 0
@@ -127,6 +133,8 @@ export const inspect = (value, path, depth) => {
 }
 
 /**
+ * For the host: `[the first problem among the items]`, or `['']`. `names` are the items' names in
+ * messages.
  * @param {unknown[]} items
  * @param {string[]} names
  */

@@ -1,5 +1,5 @@
-// Checks the declaration of an object's crdt fields as a whole. Only there do the fields have
-// names, which the messages need.
+// Checks the declaration of an object's crdt fields as a whole. The functions in types.js cannot do
+// that: they do not know the names of the fields, which the messages need.
 /** @import { FieldDeclaration } from '../host.js' */
 import { isImplicit, isPlain } from './types.js'
 
@@ -59,8 +59,9 @@ const adviceFor = (value) => {
 }
 
 /**
- * The refusal of the first number or collection that has no type of its own. It is not thrown,
- * because stored code with such a field has to keep running. The node refuses only new code.
+ * The error message for the first number or collection that has no type of its own, if there is
+ * one. It is returned and not thrown, because stored code with such a field has to keep running.
+ * The node refuses only new code.
  * @param {FieldDeclaration} type
  * @returns {string | undefined}
  */

@@ -46,6 +46,7 @@ let isRunning = false
 let reportTypes
 
 /**
+ * Wraps a handler so that its writes are watched, and reported to the node when it ends.
  * @param {Function} handler
  * @param {string} name
  * @param {FieldDeclaration} declaration
@@ -80,6 +81,8 @@ const wrapped = (handler, name, declaration) => {
 }
 
 /**
+ * Returns the declarations of the fields that have types. In a plain object, each type is replaced
+ * by the field's initial value.
  * @param {Fields} object the default export
  * @returns {Record<string, FieldDeclaration>}
  */
@@ -101,8 +104,8 @@ const dataNamesOf = (object) =>
   Object.keys(object).filter((name) => typeof object[name] !== 'function')
 
 /**
- * A class without an onMerge gets an empty one, which unlike a method is read-only
- * (aso/src/guest/crdt.js).
+ * Whether the author has written an onMerge. A class without one is given an empty onMerge, which
+ * is recognised by being read-only (packages/ordered/aso/src/guest/crdt.js).
  * @param {Fields} object
  */
 const hasOwnMerge = (object) => {

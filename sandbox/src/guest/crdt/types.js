@@ -3,7 +3,10 @@
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 import { isLoading } from '../host.js'
 
-/** Stands in the place of a field until the module has loaded. */
+/**
+ * What `crdt.counter()` and the other functions return. It stands in the place of a field's value
+ * until the module has loaded.
+ */
 class CrdtType {
   #declaration
   #initial
@@ -30,7 +33,8 @@ export let hasTypes = false
 let isConstructing = false
 
 /**
- * The `latest` types of values that have none of their own. A mark in them would be stored.
+ * A value without a type of its own implicitly gets the type `latest`. This set has those
+ * declarations. A flag in the declaration itself would be stored with it.
  * @type {Set<FieldDeclaration>}
  */
 const implicit = new Set()
@@ -39,6 +43,7 @@ const implicit = new Set()
 export const isImplicit = (declaration) => implicit.has(declaration)
 
 /**
+ * Creates a type. It throws unless a field's initial value is being computed.
  * @param {FieldDeclaration} declaration
  * @param {unknown} initial
  * @param {string} name of the function
@@ -73,7 +78,10 @@ const containsType = (value) => {
   return (isPlain(value) || Array.isArray(value)) && Object.values(value).some(containsType)
 }
 
-/** @param {unknown} value a value that merges as a whole */
+/**
+ * Returns the value, and throws if it contains a type.
+ * @param {unknown} value a value that merges as a whole
+ */
 const withoutTypes = (value) => {
   if (!containsType(value)) return value
   throw new TypeError(

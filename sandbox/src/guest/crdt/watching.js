@@ -1,7 +1,7 @@
 // Notes the writes of a handler that may leave no difference in the state: adding an element that a
-// set has, or assigning the value that a field has. They still beat a concurrent removal or an
-// earlier assignment. The node finds all other writes by comparing the states
-// (packages/dht/model/src/crdt/changes.ts).
+// set has, or assigning the value that a field has. In a merge, such a write still wins over a
+// concurrent removal or an earlier assignment. The node finds all other writes by comparing the
+// states (packages/dht/model/src/crdt/changes.ts).
 //
 // The state stays plain data. A Set or a Map gets methods of its own, which are not stored. A
 // `latest` field becomes an accessor, until data leaves the heap. An entry of a map is watched only
@@ -32,6 +32,7 @@ let written = []
 let trapped = []
 
 /**
+ * Records that this key of a container was written.
  * @param {Watch | undefined} watch
  * @param {unknown} key
  */
@@ -84,6 +85,8 @@ const GET = method(
 )
 
 /**
+ * Turns a `latest` field into an accessor that records each assignment. `key` is the property,
+ * which is a symbol for a private field, and `name` is the field's declared name.
  * @param {Fields} record
  * @param {string} key
  * @param {Watch} ofRecord
@@ -102,7 +105,10 @@ const trap = (record, key, ofRecord, name) => {
 /** @param {FieldDeclaration} declaration */
 const hasParts = ({ type }) => type === 'set' || type === 'map' || type === 'record'
 
-/** @type {(part: unknown, declaration: FieldDeclaration, parent?: Watch, key?: unknown) => void} */
+/**
+ * Begins to record the writes to a set, a map or a record, and to the fields of a record.
+ * @type {(part: unknown, declaration: FieldDeclaration, parent?: Watch, key?: unknown) => void}
+ */
 const watch = (part, declaration, parent, key) => {
   if (typeof part !== 'object' || part === null || !hasParts(declaration) || watches.has(part))
     return

@@ -1,6 +1,6 @@
-// The entry of Halley's own small implementation of web streams. ../../web/globals.ts decides which
-// code gets it instead of the standard one. Sizes are counted in chunks, and there are no BYOB
-// readers.
+// The entry of Halley's own small implementation of web streams, which was the first that it had.
+// ../../web/globals.ts decides which code gets it instead of the standard one. Sizes are counted in
+// chunks, and there are no BYOB readers.
 // The stored journals of workflows depend on the order of its promise jobs, so not even an `await`
 // may be added or removed.
 import { share } from '../host.js'

@@ -4,8 +4,8 @@
 import { deferred } from './parts.js'
 
 /**
- * An array's `shift` moves all other items, so draining a long queue, such as the lines of a body,
- * would take quadratic time.
+ * A queue of two stacks. An array's `shift` moves all other items, so draining a long queue, such
+ * as the lines of a body, would take quadratic time.
  */
 class Fifo {
   length = 0
@@ -150,7 +150,10 @@ export class Queue {
     }
   }
 
-  /** @param {unknown} result of the source's `start` or `pull` */
+  /**
+   * Waits for the source's result, and then pulls again if that is wanted.
+   * @param {unknown} result of the source's `start` or `pull`
+   */
   #afterSource(result) {
     const next = () => {
       this.#isPulling = false

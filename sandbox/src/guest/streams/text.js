@@ -46,6 +46,7 @@ class TextDecoderStream extends TransformStream {
 class TextEncoderStream extends TransformStream {
   encoding = 'utf-8'
   constructor() {
+    // The first half of a surrogate pair at the end of a chunk, which waits for the next chunk.
     let half = ''
     /** @type {Convert} */
     const encode = (chunk, hasMore) => {

@@ -27,7 +27,10 @@ export class TransformStream {
       input.error(error)
       wanted.reject(error)
     }
-    /** @param {() => unknown} work */
+    /**
+     * Runs the transformer's code. If that throws, both sides of the stream fail.
+     * @param {() => unknown} work
+     */
     const guarded = async (work) => {
       try {
         await work()

@@ -1,5 +1,6 @@
-// What code gives to a stream, and what it gets back. This is the part of the standard that both
-// kinds of streams have.
+// The types of web streams: sources, sinks, transformers and their controllers. This is the part of
+// the standard that both implementations have, the small one (first.js) and the standard one
+// (standard.js).
 
 declare global {
   var ReadableStream: typeof import('./readable.js').ReadableStream

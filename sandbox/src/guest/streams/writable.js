@@ -37,7 +37,10 @@ export class WritableStream {
   getWriter() {
     if (this.locked) throw locked()
     const stream = this
-    /** @type {(work: (value: unknown) => Promise<void>) => (value?: unknown) => Promise<void>} */
+    /**
+     * Wraps a method of the writer, so that it rejects once the writer has been released.
+     * @type {(work: (value: unknown) => Promise<void>) => (value?: unknown) => Promise<void>}
+     */
     const held = (work) => (value) =>
       this.#writer === writer
         ? work(value)
@@ -60,7 +63,10 @@ export class WritableStream {
     this.#writer = writer
     return writer
   }
-  /** @param {() => unknown} work */
+  /**
+   * Runs a call of the sink after all earlier ones have ended.
+   * @param {() => unknown} work
+   */
   #inTurn(work) {
     if (this.#isClosing) return Promise.reject(new TypeError('the stream is closed'))
     const result = this.#last.then(async () => {

@@ -29,6 +29,7 @@ export const AES_BITS = [128, 192, 256]
 export const isStandard = DOMException !== undefined
 
 /**
+ * Throws a TypeError for an unknown value of an enumeration, except under revision 1.
  * @param {string[]} known
  * @param {unknown} given
  */
@@ -42,6 +43,7 @@ export const unsupported = (what) =>
   failure('NotSupportedError', 'crypto.subtle has no ' + what + ' in Halley')
 
 /**
+ * The algorithm's name as `known` spells it. The case of letters does not matter.
  * @param {{ name?: string } | string | undefined} algorithm
  * @param {string[]} known
  */
@@ -85,6 +87,7 @@ export const integer = (value, name) => {
 }
 
 /**
+ * Has the host run an operation (../../web/subtle.ts), and throws its error here.
  * @type {<Name extends keyof SubtleResults>(operation: Name, request: object) =>
  *   SubtleResults[Name]}
  */

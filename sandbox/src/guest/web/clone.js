@@ -5,7 +5,7 @@ import { DOMException, failure } from '../host.js'
 /** @typedef {Record<string, unknown>} Fields */
 /**
  * @typedef {Map<object, object>} Copies the copy of each object so far, so that shared parts and
- *   cycles stay so
+ *   cycles are preserved
  */
 
 /** @type {Record<string, (new (message: string) => Error) | null>} */

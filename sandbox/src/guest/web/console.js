@@ -11,6 +11,7 @@ import { log } from '../host.js'
 const quoted = (text) => "'" + JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"') + "'"
 
 /**
+ * Shows the first 50 items between `open` and `close`. `size` is the number of all items.
  * @type {<Item>(open: string, items: Item[], size: number, show: (item: Item) => string, close:
  *   string) => string}
  */
@@ -21,6 +22,7 @@ const listed = (open, items, size, show, close) => {
 }
 
 /**
+ * Shows a value as text. `parents` are the objects that enclose it.
  * @param {Shown} value
  * @param {unknown[]} parents
  * @returns {string}

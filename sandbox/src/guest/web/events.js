@@ -1,8 +1,9 @@
 // `EventTarget`, `Event` and `AbortController`. There is no tree for an event to travel through.
 // Once all listeners have run, the first exception among them goes to the code that dispatched the
 // event, so that it fails the call instead of being lost. A workflow is no transaction, so its
-// engine reports exceptions instead, as the standard says. Bundles without `followsDom` (dom.js)
-// stop at the first.
+// engine reports exceptions instead, as the standard says. Bundles from before release 0.6.0 lack
+// `followsDom` (dom.js). In those, the first exception ends the dispatch, and later listeners do
+// not run.
 import { failure, followsDom, share } from '../host.js'
 
 /** @typedef {{ bubbles?: unknown, cancelable?: unknown, detail?: unknown }} EventOptions */
@@ -14,7 +15,9 @@ import { failure, followsDom, share } from '../host.js'
 const stopped = new WeakSet()
 
 /**
- * Who wants to know when code learns of a signal's abort.
+ * For each aborted signal: the function to call when code learns of the abort, through a listener
+ * or by reading `aborted` or `reason`. The workflow engine uses it to tell whether code has noticed
+ * a cancellation.
  * @type {WeakMap<object, Notice>}
  */
 const notices = new WeakMap()
@@ -135,6 +138,7 @@ const sources = new WeakMap()
 const dependents = new WeakMap()
 
 /**
+ * Sets the signal's `aborted` and `reason`. With `notice`, they become getters that call it.
  * @param {AbortSignal} signal
  * @param {unknown} reason
  * @param {Notice} [notice]
@@ -154,7 +158,8 @@ const markAborted = (signal, reason, notice) => {
 }
 
 /**
- * All dependent signals are aborted before the first listener runs.
+ * Aborts a signal with the reason `given`. All dependent signals are aborted before the first
+ * listener runs.
  * @param {AbortSignal} signal
  * @param {unknown} given
  * @param {Notice} [notice]

@@ -3,8 +3,8 @@
 import { share } from '../host.js'
 
 /**
- * The numeric codes, from 1 on: the constant of each, and the name of its exception, if that is in
- * use.
+ * The legacy numeric codes, in order from 1. Each has the name of its constant and, unless it is
+ * obsolete, the name of its exception.
  */
 const CODES = [
   ['INDEX_SIZE_ERR', 'IndexSizeError'],

@@ -32,6 +32,7 @@ const refuse = (code, message) => {
 }
 
 /**
+ * Reads the request's body, and checks the request against the node's limits.
  * @param {Request} request
  * @returns {Promise<HttpRequest>}
  */
@@ -61,7 +62,8 @@ const optionsOf = async (request) => {
 /**
  * The stream of a response's body. Bytes that have arrived are read before a later error, however
  * late code begins to read.
- * @param {() => void} stop
+ * void} stop => @param {() => void} stop aborts the request, when code cancels the stream => void}
+ * stop
  */
 const streamOf = (stop) => {
   /** @type {Part[]} */
@@ -146,7 +148,8 @@ async function fetch(input, init) {
     if (!isOpen) stop()
     if (head !== undefined) begin(head)
     if (body === undefined) return reject(failed(/** @type {CodedFailure} */ (error)))
-    // Code may change the bytes that it reads, and the runtime may yet store them.
+    // Code may change the bytes that it reads, and the workflow engine may yet store them, so code
+    // gets a copy.
     if (bytes !== undefined) body.add(bytes.slice())
     if (!more) body.add(error === undefined ? {} : { error: failed(error) })
   })

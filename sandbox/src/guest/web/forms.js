@@ -15,8 +15,8 @@ const quoted = (text) => `"${text.replace(/[\n\r"]/g, (one) => ESCAPES[one])}"`
 const withCrlf = (text) => text.replace(/\r\n?|\n/g, '\r\n')
 
 /**
- * The boundary derives from the content, so a replay makes the same bytes, and no content contains
- * it.
+ * Returns a form as a multipart body, and its Content-Type. The boundary is a hash of the content,
+ * so a replay makes the same bytes, and no content contains it.
  * @param {FormData} form
  * @returns {[Uint8Array, string]}
  */
@@ -40,6 +40,7 @@ export const multipart = (form) => {
 }
 
 /**
+ * Parses a body with this Content-Type into a `FormData`.
  * @param {Uint8Array} body
  * @param {string} type
  */

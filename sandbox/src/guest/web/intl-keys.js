@@ -151,8 +151,8 @@ export const ask = (kind, key, method, ...operands) => {
 }
 
 /**
- * `collate` is fast, because it reads the strings where they are. It gives undefined where it does
- * not apply.
+ * Compares two strings with the collator of this key. `collate` is tried first, because it reads
+ * the strings in the heap without copying them. If it returns undefined, the slower `ask` is used.
  * @param {string} key
  * @param {unknown} a
  * @param {unknown} b

@@ -1,6 +1,6 @@
 // Makes the methods of built-ins, such as `toLocaleString` and `localeCompare`, follow a locale. A
-// merge cannot use Intl, so there they behave as the interpreter's own, and a merge may still sort
-// with localeCompare.
+// merge cannot use Intl, so in a merge these methods behave as the interpreter's own. That way a
+// merge can still sort with `localeCompare`.
 /** @import { Options } from './intl-keys.js' */
 import { collate, isPure } from '../host.js'
 import {
@@ -16,6 +16,7 @@ import {
 } from './intl-keys.js'
 
 /**
+ * Replaces a built-in method by `format`. Merges and validations still get the original.
  * @type {<Self extends object>(prototype: Self, name: string, format: (self: Self, locales:
  *   unknown, options?: Options) => unknown) => void}
  */
@@ -45,6 +46,8 @@ const DATE = { year: 'numeric', month: 'numeric', day: 'numeric' }
 const TIME = { hour: 'numeric', minute: 'numeric', second: 'numeric' }
 const OF_DATE = ['dateStyle', 'weekday', ...Object.keys(DATE)]
 const OF_TIME = ['timeStyle', 'dayPeriod', 'fractionalSecondDigits', ...Object.keys(TIME)]
+// For each method of Date: its name, its default options, the options of which any one replaces
+// these defaults, and the option that it refuses.
 for (const [
   name,
   defaults,

@@ -25,7 +25,7 @@ import {
 const namespace = tagged({}, 'Intl')
 
 /**
- * Defines a constructor.
+ * Defines a constructor of `Intl`, such as `Intl.NumberFormat`. `kind` is its name.
  * @param {string} kind
  * @param {Methods} methods functions that take the object's key first
  * @param {string} [bound] the name of the method that is a getter of a bound function. Such
@@ -88,8 +88,8 @@ const service = (kind, methods, bound) => {
 }
 
 /**
- * The methods of a formatter, and their twins that give parts. `convert` makes operands of the
- * arguments.
+ * Two methods of a formatter, such as `format` and `formatToParts`. `convert` turns their arguments
+ * into operands for the host.
  * @type {(kind: string, name: string, convert: (first: unknown, second: unknown) => unknown[]) =>
  *   Methods}
  */

@@ -71,7 +71,8 @@ export const materialOf = (key) => {
 }
 
 /**
- * The part of a request that says what is computed, and with which key.
+ * Checks that the key may be used for this algorithm and usage. Returns the algorithm's name and
+ * the key's material, for a request to the host.
  * @param {Algorithm} algorithm
  * @param {Key} key
  * @param {string} usage
@@ -132,6 +133,7 @@ export const jwkAlgorithm = ({ name, hash, length }) => {
 }
 
 /**
+ * Refuses a JWK whose own fields forbid the use for which it was imported.
  * @param {Jwk} jwk
  * @param {Key} key
  */

@@ -35,7 +35,8 @@ const begin = (type, key, method, args) => {
 }
 
 /**
- * An object that has every method. Awaiting or printing it calls none.
+ * A proxy on which any method call becomes a read of another object. It has no `then`, `toJSON` or
+ * `toString`, so awaiting or printing it calls nothing.
  * @param {'object' | 'queries'} type
  * @param {string} key
  */

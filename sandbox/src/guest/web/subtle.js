@@ -21,6 +21,7 @@ import { CryptoKey, importKey, jwkAlgorithm, materialOf, using } from './keys.js
 /** @typedef {{ name: string, [part: string]: unknown }} SubtleRequest */
 
 /**
+ * The request to the host for making or verifying a signature.
  * @param {Algorithm} algorithm
  * @param {Key} key
  * @param {string} usage

@@ -42,6 +42,7 @@ const choose = (options, name, choices) => {
 const isUrl = (options) => choose(options, 'alphabet', ['base64', 'base64url']) === 'base64url'
 
 /**
+ * How many bytes may be decoded: the target's length, or any number without a target.
  * @param {Uint8Array} [target]
  * @returns {number}
  */

@@ -4,8 +4,8 @@
 // `rules` is the run's revision of the rules (policy.js).
 //
 //   context  of `send` and `abort`: the step's number, which returns with the answer
-//   Context  what the policy, the code for cancellation under the run's rules, knows of the code
-//            that asks for a step
+//   Context  describes the code that asks for a step, such as whether it is cleanup. It comes from
+//            the policy, which implements cancellation under the run's rules
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Step } from './formats.js' */
 /** @import { Context } from './policy.js' */
@@ -34,6 +34,8 @@ const instanceKey = (what, name, id) => {
 }
 
 /**
+ * Begins a step that calls a method of the object with this key, and returns the promise of its
+ * result.
  * @param {string} key
  * @param {string} method
  * @param {unknown[]} given
@@ -55,7 +57,8 @@ const call = (key, method, given, kind = 'call', name = method, shown = key) =>
   })
 
 /**
- * An object that has every method. Awaiting or printing it calls none.
+ * A proxy on which any method call goes to `begin`. It has no `then`, `toJSON` or `toString`, so
+ * awaiting or printing it calls nothing.
  * @param {(method: string, args: unknown[]) => Promise<unknown>} begin
  */
 const remote = (begin) => {

@@ -1,15 +1,20 @@
 // `comet.cleanup`, which runs a task that continues when the run is cancelled (declared-rules.js).
-// This file decides when a cleanup begins, which code belongs to it, and when it is over. A turn
-// runs the function until it waits again (inputs.js).
+// This file decides when a cleanup begins, which code belongs to it, and when it is over.
 //
 //   deferred ──► running ──► leftovers ──► over
 //
-// A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers
-// that its task has begun but not awaited. A stray is a step or timer that only looks like a
-// leftover. A package's task queue begins its next task when the one before ends, so in the
-// cleanup's last turn. Strays do not count as cleanup, unless another cleanup runs, because the
-// queued task may belong to that one. A series is several requests with one Idempotency-Key, which
-// count as one call in flight. A blocked step throws RUN_CANCELLED later (steps.js).
+//   turn       one stretch of the workflow's function, until it waits again (inputs.js)
+//   deferred   of a cleanup that waits to begin, because earlier steps are in flight
+//   leftovers  the steps and timers that a cleanup's task has begun, but has not awaited
+//   stray      a step or timer that cleanup code has begun in the turn in which the last running
+//              cleanup ended. It does not count as cleanup
+//   series     several requests with one Idempotency-Key, which count as one call in flight
+//   blocked    of a step that throws RUN_CANCELLED later (steps.js)
+//
+// Strays come from task queues. Suppose that a cleanup passes its refund to a package's queue, in
+// which ordinary work also waits. When the refund ends, the queue begins its next task, which
+// inherits the cleanup's context. That task must not run after a cancellation. If another cleanup
+// is still running, nothing becomes a stray, because the queued task may belong to that cleanup.
 /** @import { TimerContext } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
@@ -34,12 +39,14 @@ import { coded, isOwnCancellation } from './values.js'
  * @type {{ begin(): void, after?: number }[]}
  */
 const deferred = []
+/** The number of cleanups that have begun and not ended. */
 let running = 0
 
 /** Whether the host may have jobs that it counts as cleanup. */
 let hasContext = false
 /** Whether a cleanup runs, or had leftovers after the last turn. Otherwise no code is cleanup. */
 let isOpen = false
+/** Whether `isOpen` was true in any turn of the current entry of the journal. */
 let wasOpenInEntry = false
 
 /**
@@ -64,8 +71,8 @@ const newTurn = () => ({
 let turn = newTurn()
 
 /**
- * The host passes this on to the promise jobs that the task leads to
- * (../../machine/cleanup-context.ts).
+ * Runs the task as cleanup, or as ordinary code. The host passes that on to the promise jobs that
+ * the task leads to (../../machine/cleanup-context.ts).
  * @type {(isCleanup: boolean, task: () => unknown) => unknown}
  */
 const runAs = (isCleanup, task) => {
@@ -77,6 +84,7 @@ const runAs = (isCleanup, task) => {
   }
 }
 
+/** Whether the code that is running belongs to a cleanup, or to its leftovers. */
 export const isInCleanup = () => {
   if (isOpen) return host('cleanup')
   // A job of a cleanup that is over must not pass its context on, or the next cleanup would adopt
@@ -90,14 +98,15 @@ export const isInRunningCleanup = () => running > 0 && isInCleanup()
 export const hasCleanups = () => running + deferred.length > 0
 
 /**
- * Whether steps outside of cleanup are pending, for which a cancellation waits before it throws.
+ * Whether any step outside of cleanup is pending. A cancellation waits for such steps before it
+ * throws.
  */
 export const isSettling = () =>
   series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
 
 /**
- * The oldest call or request outside of cleanup that has no response. Waits and streamed bodies may
- * take days, so they do not count.
+ * The number of the oldest call or request outside of cleanup that has no response, or Infinity.
+ * Waits and streamed bodies may take days, so they do not count.
  */
 const oldestInFlight = () => {
   const step = pending
@@ -125,7 +134,10 @@ export const noteRequest = () => {
 const abandoned = (message, stack = '') =>
   Object.assign(coded('CLEANUP_ABANDONED', message), { stack })
 
-/** @param {unknown} thrown by a cleanup */
+/**
+ * Records the error of a cleanup, which becomes the run's `cleanupError`.
+ * @param {unknown} thrown by a cleanup
+ */
 const noteThrown = (thrown) => {
   if (!execution.cancellation) return noteFailedCleanup(thrown)
   const message =
@@ -151,6 +163,7 @@ export const noteIfStray = (step) => {
 }
 
 /**
+ * Records an unhandled rejection as a failure of cleanup, if a cleanup was open during this entry.
  * @param {string[]} messages of the promises that were rejected in this entry, and that nothing has
  *   handled
  */
@@ -196,11 +209,15 @@ export const cleanup = (task) =>
     else begin()
   })
 
+/** Begins the oldest `count` deferred cleanups. */
 export const beginDeferred = (count = deferred.length) => {
   for (const { begin } of deferred.splice(0, count)) begin()
 }
 
-/** @returns {TimerContext} */
+/**
+ * A timer's callback is cleanup if the code that has set the timer was.
+ * @returns {TimerContext}
+ */
 export const timerContext = () => ({
   isCleanup: isInCleanup(),
   run(task, { isCleanup, isStray }) {
@@ -239,7 +256,10 @@ const leftovers = () =>
       ].filter(({ isCleanup, isStray }) => isCleanup || isStray)
     : []
 
-/** @param {PendingStep | Timeout} left */
+/**
+ * Whether a leftover may never end: a `receive` without a timeout, or an interval.
+ * @param {PendingStep | Timeout} left
+ */
 const isEndless = (left) =>
   'kind' in left ? left.kind === 'receive' && left.until === undefined : left.every !== undefined
 

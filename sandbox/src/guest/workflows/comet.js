@@ -81,8 +81,8 @@ const members = {
   }
 }
 
-// As in objects, this alias is not enumerable, so that a run which lists the members replays as it
-// began.
+// This alias was added later. It is not enumerable, so that a stored run which lists the members of
+// `comet` gets the same list in a replay.
 Object.defineProperty(members, 'systemTime', { value: real.getSystemTime })
 
 export const workflowComet = Object.freeze(members)

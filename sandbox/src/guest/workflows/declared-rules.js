@@ -2,8 +2,8 @@
 // (docs/internals/ordered.md#races-and-cancellation). policy.js says when the engine calls each
 // hook of `declaredPolicy`.
 //
-// A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake
-// it:
+// A cancellation has two phases, so that cleanup knows the outcomes of all earlier steps, and
+// cannot overtake any of them:
 //
 //   1. Settle.   `comet.signal` aborts. The steps in flight deliver their outcomes. Waits, new
 //                steps and new cleanups are blocked.
@@ -70,16 +70,21 @@ import { startTimer } from './waits.js'
  */
 const REFUSALS_IN_TURN = 100
 
+/** The signal that `comet.signal` returns outside of cleanup. */
 const cancellation = new AbortController().signal
 
 let refusalsInTurn = 0
 /**
- * Whether `comet.signal` aborts in this turn. A function that ends or cleans up now has listened to
- * it.
+ * Whether `comet.signal` aborts in this turn. If the function ends or begins a cleanup in this
+ * turn, it has reacted to the abort.
  */
 let isAborting = false
 
-/** @param {unknown} thrown */
+/**
+ * After a cancellation, records an error as a failure of cleanup, unless it is the cancellation
+ * itself.
+ * @param {unknown} thrown
+ */
 export const noteFailure = (thrown) => {
   if (execution.cancellation && !isOwnCancellation(thrown)) execution.hiddenFailure ??= { thrown }
 }
@@ -93,9 +98,9 @@ const neverAborted = new AbortController().signal
 export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation)
 
 /**
- * Aborts `comet.signal`. Code that reads that may stop early, so the run then ends as cancelled
- * even if the function returns a result. Whether a listener has made a difference is decided at the
- * end (listeners.js).
+ * Aborts `comet.signal`. If code later reads the signal's `aborted` or `reason`, it may stop early.
+ * The run then ends as cancelled, even if the function returns a result. If only listeners have
+ * run, listeners.js decides at the end whether they have made a difference.
  * @param {Entry<Cancel>} entry
  */
 const abortSignal = ({ value, index, isMuted }) => {
@@ -112,8 +117,8 @@ const abortSignal = ({ value, index, isMuted }) => {
 }
 
 /**
- * The same for a stored bundle without the group `dom`. There, only a read of the signal's own
- * `aborted` counts, even in a listener.
+ * Like `abortSignal`, for a bundle from before release 0.6.0, which lacks `followsDom`. There, only
+ * a read of the signal's own `aborted` counts, even in a listener.
  * @param {Entry<Cancel>} entry
  */
 const abortEarlierSignal = ({ value }) => {
@@ -131,6 +136,8 @@ const abortEarlierSignal = ({ value }) => {
 }
 
 /**
+ * Decides on a new step (`admit`, in policy.js). After a cancellation, only the steps of cleanup
+ * and of a begun series may begin. Any other is blocked in phase 1, and throws in phase 2.
  * @param {PendingStep} step
  * @param {Context} context
  */
@@ -173,8 +180,8 @@ const outrun = new Set()
 let entrants
 
 /**
- * A wait that has lost is parked: it takes no signal and has no timer, until it is awaited
- * again.
+ * Counts one more waiter of a sleep or a `receive`. A wait that has lost a race is "parked": it
+ * takes no signal and has no timer. A new waiter makes it pending again.
  * @param {PendingStep} step
  */
 const addWaiter = (step) => {
@@ -301,6 +308,10 @@ const endDeclared = (end, /** @type {unknown} */ called) => {
   }
 }
 
+/**
+ * Parks the waits that have lost a race and have no other waiter. Then returns the task of a
+ * further turn, if a cleanup needs one, or else ends the run if it is over.
+ */
 const afterDeclaredTurn = () => {
   refusalsInTurn = 0
   for (const step of outrun)

@@ -9,7 +9,8 @@ import { millisOf } from './values.js'
  * @property {string} name
  * @property {Signature} signature
  * @property {Function | undefined} allow
- * @property {number | undefined} rules the revision that it names (sandbox/src/rules.ts)
+ * @property {number | undefined} rules the revision that the export `rules` names, if any
+ *   (sandbox/src/rules.ts)
  * @property {number} retentionMs how long a run is kept after its end
  */
 

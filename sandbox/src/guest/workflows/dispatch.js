@@ -14,17 +14,23 @@ import { measure, real } from './values.js'
 
 /** @typedef {Pick<Run, 'result' | 'error' | 'cleanupError'>} Ending */
 
-/** Steps that are in the outbox at once. Further ones wait in the heap. */
+/**
+ * The most steps, and their bytes, that may be in the outbox at once. Further ones wait in the
+ * heap.
+ */
 const IN_FLIGHT = { count: 256, bytes: 4 * 2 ** 20 }
+/** What one event sends at most. Together these stay within an event's 64 actions. */
 const PER_EVENT = { sends: 39, bytes: 512 * 1024, aborts: 6, subscribers: 16 }
+/** The largest result that can be sent to a subscriber. */
 const MESSAGE_BYTES = 60_000
 
 /** The entries below this index have been searched for outcomes. */
 let searched = 0
 
 /**
- * After the function has thrown, it sees no further outcomes. This still removes the answered
- * steps, so that its unsent ones get room.
+ * Removes the steps that have their outcome in the journal from `pending`. This is needed after the
+ * function has thrown, because no further outcomes are delivered then. The answered steps would
+ * otherwise count as in flight, and leave no room for the unsent ones.
  * @param {Run} run
  */
 const forgetAnswered = (run) => {

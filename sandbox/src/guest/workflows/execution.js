@@ -13,8 +13,8 @@
 import { coded } from './values.js'
 
 /**
- * Has one of the first three. `isComplete` says that a cancellation has come too late to change
- * anything.
+ * How the function has ended: with a `result`, a `restart`, or a `thrown` error. `isComplete` says
+ * that a cancellation has come too late to change anything.
  * @typedef {{ result?: unknown, restart?: Arguments, thrown?: unknown, isComplete?: true }} End
  */
 
@@ -46,8 +46,8 @@ export const execution = {
   /** Whether the cancellation has kept the code from doing something. */
   hasPreventedWork: false,
   /**
-   * The index of the cancellation, if it has called a listener of `comet.signal` before the
-   * function ended.
+   * The index of the cancellation's entry in the journal. It is set only if a listener of
+   * `comet.signal` was called before the function had ended (listeners.js).
    * @type {number | undefined}
    */
   heardAt: undefined,
@@ -69,7 +69,10 @@ export const execution = {
   stepsLeft: 0
 }
 
-/** @type {Entry<Start>} */
+/**
+ * The entry with which the run has started, or last restarted.
+ * @type {Entry<Start>}
+ */
 export let start
 /**
  * What the function has done since it saw the current entry.
@@ -104,13 +107,19 @@ export const leave = () => {
   isRunning = isSilent = false
 }
 
-/** @param {string} what */
+/**
+ * Throws unless the function is being shown an entry. `what` names the call in the error.
+ * @param {string} what
+ */
 export const needRunning = (what) => {
   if (!isRunning)
     throw coded('IMPURE', `${what} is only available while the workflow's function runs`)
 }
 
-/** @param {End} end */
+/**
+ * Records that all of the code is over. Only the first call counts.
+ * @param {End} end
+ */
 export const finish = (end) => {
   execution.end ??= end
 }

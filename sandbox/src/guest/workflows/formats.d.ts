@@ -11,8 +11,8 @@ export interface Run {
   /** Who has started the run. */
   caller: Starter
   /**
-   * If that was another run: the index of the start entry of its journal at the time.
-   * Absent under revision 1.
+   * If another run has started this one: that run's round at the time, which is the index of its
+   * latest start entry. Absent under revision 1.
    */
   callerRound?: number
   /** The version of the code. The node writes it (packages/dht/objects/src/classes/runs.ts). */
@@ -42,8 +42,8 @@ export interface Run {
   /** When it was requested. A stored run may lack it. */
   cancelledAt?: number
   /**
-   * The value of `sent` at that time. A stored run that lacks it has recorded no input after its
-   * end.
+   * The value of `sent` at that time. A run that an earlier release has cancelled may lack it, and
+   * has then recorded no input after its end.
    */
   sentAtCancellation?: number
   /** The cancellation still waits for the steps that were in flight. */
@@ -53,23 +53,31 @@ export interface Run {
    * and the digest of the result.
    */
   mutedReplay?: { index: number; digest: string }
-  /** When those steps had ended, or when the cleanup was resumed. */
+  /**
+   * When the steps that were in flight at the cancellation had ended, or when the cleanup was
+   * resumed.
+   */
   cleanupAt?: number
   /**
-   * Of a run that has ended: why a cleanup has not finished. If a failed run is cancelled, its
-   * error. Otherwise, and before the end, it can be an earlier failure (inheritance.js).
+   * Why a cleanup has not finished, once the run has ended. If a failed run is cancelled, this is
+   * the run's error. If there is neither, or the run has not ended, it may have the value of
+   * `earlierCleanupError` (inheritance.js).
    */
   cleanupError?: CodedFailure & Place
   /**
-   * The first failure of a cleanup whose journal is gone, so that no resume can repair it: before a
-   * restart, or else in an expired run with this id.
+   * The first failure of a cleanup whose journal is gone, so that no resume can repair it. That is
+   * a failure of this run before a restart, or else one of an expired run with this id.
    */
   earlierCleanupError?: CodedFailure
   /**
-   * The expired run's failure, once one of this run has taken its place in `earlierCleanupError`.
+   * The expired run's failure moves here when a failure of this run replaces it in
+   * `earlierCleanupError`.
    */
   inheritedCleanupError?: CodedFailure
-  /** The first failure of a cleanup, in any round, until the run ends. */
+  /**
+   * The first failure of a cleanup, whether before or after a restart. It is removed when the run
+   * ends.
+   */
   firstCleanupError?: CodedFailure
   /**
    * The latest step of a declared cleanup whose outcome the function has seen, unless a cleanup has
@@ -90,8 +98,8 @@ export interface Run {
    */
   unanswered?: Pick<Step, 'kind' | 'name'>[]
   /**
-   * The first few requests that wait for a response. A forced end runs no code, and so needs them
-   * here.
+   * The first few requests that wait for a response. They are stored because a forced cancellation
+   * runs no code, and still has to list them in `unanswered`.
    */
   inFlight?: Pick<Step, 'kind' | 'name'>[]
   /** The first few steps for which a waiting run waits. */
@@ -152,12 +160,12 @@ export type NoRun = { [Field in keyof Run]?: undefined }
 
 export type Starter = Pick<Caller, 'user' | 'claims' | 'object' | 'address'>
 
-/** In the author's files. */
+/** Where an error was thrown, in the author's files. */
 interface Place {
   file?: string
   line?: number
   column?: number
-  /** If that is a call: where the method has failed. */
+  /** If the error has come from a call: where the called method has failed. */
   thrownAt?: unknown
 }
 
@@ -202,8 +210,8 @@ export interface Outcome extends Content {
   /** Where the called method has failed. */
   thrownAt?: unknown
   /**
-   * The node has repeated the request, and this does not tell whether an earlier attempt has taken
-   * effect.
+   * The node has repeated the request, and this outcome does not tell whether an earlier attempt
+   * has taken effect.
    */
   isInDoubt?: true
   /** Further parts follow. */

@@ -1,13 +1,20 @@
-// Tells a run's own failed cleanup from that of an expired run with the same id. Programs refund by
-// hand if a run has a `cleanupError`, so they must get only its own. The expired run's failure has
-// to keep the id listed, though.
+// Distinguishes a run's own failed cleanup from one that it has inherited.
 //
-// Deployed indexes look for both in the stored `cleanupError`. So that field has the run's own
-// failure, or else the inherited one, which is known by the beginning of its message.
+// A run whose cleanup has failed stays after its retention, so that operators find it. If a new run
+// then starts with the same id, it inherits the failure, which keeps the id in the list of failed
+// cleanups. But a program that sees a `cleanupError` in a run's status may refund by hand, so the
+// status must show only the run's own failure there.
+//
+// The indexes of deployed workflows read the stored field `cleanupError`. So that field has the
+// run's own failure, or else the inherited one. An inherited failure is recognised by the beginning
+// of its message.
 /** @import { Run } from './formats.js' */
 import { shortened } from './values.js'
 
-/** The metrics look for this too (packages/ordered/classes/src/workflows/counts.ts). */
+/**
+ * The beginning of an inherited failure's message. The metrics look for it too
+ * (packages/ordered/classes/src/workflows/counts.ts).
+ */
 const MARK = 'in an earlier run with this id, which ended at '
 
 /**
@@ -25,7 +32,7 @@ export const inheritedFailure = (run) =>
   unlessInherited(run.earlierCleanupError) ? run.inheritedCleanupError : run.earlierCleanupError
 
 /**
- * A failure of a run that has ended, as later runs with its id keep it.
+ * Converts the failure of an expired run into the form in which later runs with its id inherit it.
  * @param {NonNullable<Run['cleanupError']>} failure
  * @param {number} endedAt
  */

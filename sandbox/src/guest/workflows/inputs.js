@@ -59,7 +59,8 @@ function* deliverOutcome(outcome) {
 
 /** @param {Entry<Cancel>} entry */
 const deliverCancellation = (entry) => {
-  // Fixed code may have returned before it reaches the cancellation.
+  // In a replay with corrected code, the function may have returned before the cancellation's
+  // entry. The cancellation then comes too late.
   if (execution.end && 'result' in execution.end && unsent.size === 0)
     execution.end.isComplete = true
   execution.cancellation = entry.value
@@ -79,9 +80,11 @@ const logRejections = () => {
     if (rules > 1) log(`nothing has awaited a promise, which was rejected with "${message}"`)
 }
 
+/** Whether the function has no step and no timer left that could wake it. */
 const isStuck = () => pending.size + timers.size === 0
 
 /**
+ * Yields the tasks by which the entry is delivered, each for a turn of its own.
  * @param {Entry} entry
  * @returns {Turns}
  */

@@ -1,8 +1,11 @@
-// Decides how a cancelled run ends whose function has returned, when only listeners of
-// `comet.signal` have learnt of the cancellation. A listener may have stopped the work early, or a
-// package may have left it behind. So the journal is replayed once more, in a new heap, with a
-// signal that does not abort. The run completes if the function then takes the same steps, and
-// returns the same result. This replay sends nothing.
+// Decides how a cancelled run ends in one special case: its function has returned a result, and
+// only listeners of `comet.signal` have learnt of the cancellation.
+//
+// Such a listener may have stopped the work early, so that the result is incomplete. Or it may be
+// irrelevant, like one that a package has forgotten to remove. To find out, the journal is replayed
+// once more in a new heap, "muted": with a signal that does not abort. If the function then takes
+// the same steps and returns the same result, the run completes. Otherwise it ends as cancelled.
+// This replay sends nothing.
 /** @import { Run } from './formats.js' */
 import { log } from '../host.js'
 import { execution } from './execution.js'

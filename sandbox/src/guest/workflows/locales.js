@@ -1,9 +1,9 @@
 // Makes `toLocaleString` and `localeCompare` give English in a workflow, as they do in a class. The
 // interpreter's own only come close.
 //
-// Other locales and options throw. Their data changes between versions of Node.js, and a replay may
-// run on any node. This is a script of its own, for workflows that mention these methods
-// (../../web/globals.ts).
+// Other locales and options throw. The data of other locales changes between versions of Node.js,
+// and a replay may run on any node. This is a script of its own, for workflows that mention these
+// methods (../../web/globals.ts).
 import { hide } from '../web/intl-keys.js'
 import '../web/intl-methods.js'
 

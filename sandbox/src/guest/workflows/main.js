@@ -54,8 +54,8 @@ events.report = (thrown) => {
 const LISTED_FIELDS = ['version', 'endedAt', 'error.code', 'cleanupError.code']
 
 /**
- * For listings (packages/ordered/classes/src/workflows/listing.ts). They have no field that changes
- * with each step.
+ * The indexes from which runs are listed (packages/ordered/classes/src/workflows/listing.ts). They
+ * include no field that changes with each step.
  */
 const INDEXES = {
   runs: { key: ['state', 'startedAt'], with: LISTED_FIELDS },
@@ -94,8 +94,8 @@ const handlers = {
   onPut() {},
   onUpdate: () => null,
   /**
-   * Keeps the state. The node's dry run of a class's constructor has a payload, and gets
-   * nothing.
+   * An upgrade keeps the state. The node also sends this event as a dry run of a class's
+   * constructor. That event has a payload, and is answered with nothing.
    * @param {Run} previous
    * @param {Caller} [caller]
    */

@@ -58,8 +58,9 @@ const PAGE = { entries: 500, bytes: 512 * 1024 }
 const callerOf = ({ user, claims, object, address }) => ({ user, claims, object, address })
 
 /**
- * Operators may do anything. For users and visitors the author's `allow` decides, and without one a
- * user may only follow their own run.
+ * Refuses the action unless the caller may take it. A caller that is no visitor may do anything,
+ * unless it acts for a user and the workflow exports `allow`. For such a user, and for visitors,
+ * `allow` decides. Without `allow`, a visitor may only follow a run that the same user has started.
  * @param {Run | NoRun} run
  * @param {Caller} caller
  * @param {'start' | 'signal' | 'follow' | 'cancel'} action
@@ -119,6 +120,7 @@ const checkArguments = (args) => {
 }
 
 /**
+ * Starts the run, unless it exists and has not expired. `isNew` in the result says which.
  * @param {Run | NoRun} instance
  * @param {Caller} caller
  * @param {unknown[]} args
@@ -157,6 +159,7 @@ const startRun = (instance, caller, args, callerRound) => {
 }
 
 /**
+ * The result of the method `status`. A visitor gets no details about steps, callers or source code.
  * @param {Run} run
  * @param {boolean} [isVisitor]
  */
@@ -218,7 +221,10 @@ const journalPage = (run, index, offset) => {
   return { entries, next: index < run.entries ? index : undefined }
 }
 
-/** @type {Record<string, RunMethod | null>} */
+/**
+ * The methods that any caller may call, subject to each method's own check.
+ * @type {Record<string, RunMethod | null>}
+ */
 const PUBLIC = {
   __proto__: null,
   start: (run, caller, ...args) => startRun(run, caller, args),
@@ -279,8 +285,9 @@ const PUBLIC = {
         `only a run that has failed can be resumed, or a cancelled one whose cleanup has, and this one is ${run.state}`
       )
     const hasCleanupFailed = unlessInherited(run.cleanupError) !== undefined
-    // Programs resume every run that is listed, so this is no error. But a cleanup that has
-    // succeeded must not run again.
+    // This run has only inherited a failed cleanup (inheritance.js), so nothing is done: its own
+    // cleanup has succeeded, and must not run again. That is no error, because programs resume
+    // every run that is listed.
     if (run.state === 'cancelled' && !hasCleanupFailed) return statusOf(run)
     // A stored run of revision 1 may have begun with code for revision 2, which runs under both.
     if (
@@ -292,8 +299,8 @@ const PUBLIC = {
         'REPLAY_DIFFERS',
         `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code has others, which could skip its cleanup; to resume it, roll back to a version with the run's rules, or deploy a fix that names them with the halley that has compiled that version`
       )
-    // After an earlier failure of a cleanup, the last outcome may be that of a refund which has
-    // succeeded.
+    // `reopenFailed` retries the last outcome. If a cleanup has failed earlier, that outcome may be
+    // a refund that has succeeded, so `reopenCleanup` looks for the failed steps instead.
     const reopen = run.cancellation || run.hasFailedEarlier ? reopenCleanup : reopenFailed
     reopen(run, options?.retry === true)
     if (run.cancellation) run.isSettling = true

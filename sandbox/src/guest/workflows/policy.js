@@ -22,8 +22,8 @@
 /** @import { Timeout } from './timers.js' */
 
 /**
- * @typedef {{ isCleanup: boolean, isOver: boolean }} Context of the code that asks for a step. Code
- *   that `isOver` follows `comet.restart()`
+ * @typedef {{ isCleanup: boolean, isOver: boolean }} Context of the code that asks for a step.
+ *   `isOver` says that the code runs after `comet.restart()`, so its steps have no effect
  */
 
 /**
@@ -32,7 +32,8 @@
  */
 
 /**
- * Begins a sleep or a `receive`, whose promise is of this type.
+ * Begins a sleep or a `receive`, and returns its promise and its step. `Type` is the class of the
+ * promise.
  * @typedef {(Type: new (executor: ConstructorParameters<PromiseConstructor>[0]) =>
  *   Promise<unknown>) => [Promise<unknown>, PendingStep | undefined]} BeginWait
  */

@@ -64,7 +64,8 @@ const insteadOf = (before, step) => {
 }
 
 /**
- * A stack has the lines of the code, which a fix moves. So content with a stack is not compared.
+ * Whether a replayed step matches the recorded one. Content that includes an error's stack is not
+ * compared, because a correction of the code changes the stack's line numbers.
  * @param {Step} before
  * @param {Step | undefined} step
  */
@@ -74,6 +75,7 @@ const isSameStep = (before, step) =>
     (withStack.has(step.digest) && labelOf(step) === labelOf(before)))
 
 /**
+ * Throws REPLAY_DIFFERS unless the function has repeated what was recorded for an entry.
  * @param {Omit<Effects, 'ended'>} recorded
  * @param {Effects} repeated
  * @param {boolean} isComplete false if the run failed at this entry, so that fixed code may do more
@@ -108,6 +110,7 @@ const amend = (index, recorded, { began }, retried) => {
 }
 
 /**
+ * Throws REPLAY_DIFFERS if the step whose outcome an operator has discarded must not be sent again.
  * @param {Run} run
  * @param {OutcomeOfStep} outcome that is discarded
  */
@@ -126,8 +129,8 @@ const checkRetry = (run, { step: id, error }) => {
 }
 
 /**
- * Lines that were logged before are still formatted, because that may run the author's code, or
- * throw.
+ * Delivers an entry to the function. With `wasLogged`, its log lines are discarded. They are still
+ * formatted, because that may run the author's code, or throw.
  * @param {Entry} entry
  * @param {boolean} wasLogged
  */
@@ -182,8 +185,8 @@ export const catchUp = (run, fresh) => {
 }
 
 /**
- * Replays one entry that comes from elsewhere than the rows, and reports in the state
- * (packages/measuring/testing/src/trial/replay.ts).
+ * Replays one entry of an exported journal, instead of one from the rows. The result is written
+ * into `report`, which is the instance's state (packages/measuring/testing/src/trial/replay.ts).
  * @param {object} report
  * @param {ExportedEntry} exported
  */

@@ -18,7 +18,8 @@ const plainError = ({ name, message, code }) => ({
 })
 
 /**
- * Why something cannot be stored, whatever its parts are.
+ * Why the value itself cannot be stored, such as "a function". Undefined if it can. Its parts are
+ * not examined.
  * @param {unknown} value
  */
 const faultOf = (value) => {
@@ -128,8 +129,8 @@ export const currentProgress = () => {
 }
 
 /**
- * Makes the function's result fit for the state. One that cannot be stored counts as thrown, so
- * that fixed code may do more.
+ * Replaces the errors in the function's result by plain objects. If the result still cannot be
+ * stored, the function counts as having thrown, so that the run can be resumed with corrected code.
  */
 export const settleResult = () => {
   const { end, cancellation, heardAt } = execution

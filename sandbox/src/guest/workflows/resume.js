@@ -1,5 +1,5 @@
-// Prepares the journal of a run that an operator resumes: one that has failed, or a cancelled one
-// whose cleanup has. The function then sees the entries from `run.done` on as new ones, so that
+// Prepares the journal of a run that an operator resumes: a failed run, or a cancelled run whose
+// cleanup has failed. The function then sees the entries from `run.done` on as new ones, so that
 // fixed code may do more there (replay.js).
 //
 //   entry    one input in the run's journal: the start, the outcome of a step, a signal, a
@@ -12,8 +12,8 @@ import { amendEntry, readEffects, readEntry, writeEffects } from './journal.js'
 import { refuse } from './values.js'
 
 /**
- * Each takes up to three of the 1,000 rows that an event may write. A further resume retries the
- * rest.
+ * The most steps that one resume retries. Each takes up to three of the 1,000 rows that an event
+ * may write. A further resume retries the rest.
  */
 const RETRIES = 200
 
@@ -21,10 +21,13 @@ const RETRIES = 200
 const refuseRetry = (why) => refuse('REPLAY_DIFFERS', `there is no step to retry: ${why}`)
 
 /**
- * Moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code
- * begins there might be over at once. The entry keeps its time if it began steps, whose content may
- * include the time; if moving it would fire a timeout ahead of a signal that came in time; and
- * under revision 1.
+ * Sets the time of the entry on which the run has failed to the present. Otherwise a sleep that
+ * corrected code begins there might be over at once. The entry keeps its time in three cases:
+ *
+ * - It began steps, whose content may include the time.
+ * - It is a timer, and other entries follow it. A later time could fire a timeout ahead of a signal
+ *   that came in time.
+ * - The run follows revision 1.
  * @param {Run} run
  * @param {number} index
  */
@@ -35,13 +38,17 @@ const moveToPresent = (run, index) => {
     amendEntry(index, { at: run.updatedAt })
 }
 
-/** @param {OutcomeOfStep} outcome */
+/**
+ * Whether a step has failed, or has got an HTTP response with a status of 400 or more.
+ * @param {OutcomeOfStep} outcome
+ */
 const isError = ({ error, value }) => {
   const { status, headers } = Object(value)
   return error !== undefined || (Array.isArray(headers) && status >= 400)
 }
 
 /**
+ * Prepares a failed run to continue at the entry on which it has failed.
  * @param {Run} run
  * @param {boolean} isRetry discards the outcome on which the run has failed
  */
@@ -66,8 +73,9 @@ const isFailure = (entry) =>
   entry.type === 'outcome' && !entry.more && !entry.isRetried && isError(entry)
 
 /**
- * Goes back to the last entry that began a step which may have taken effect. That step may be a
- * substitute for one that failed earlier, so earlier failures are never retried.
+ * Prepares a run whose cleanup has failed. It moves `run.done` back to the last entry that began a
+ * step which may have taken effect. That step may be a substitute for one that failed earlier, so
+ * earlier failures are never retried.
  * @param {Run} run
  * @param {boolean} isRetry discards the failures that follow that entry
  */

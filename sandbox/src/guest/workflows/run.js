@@ -111,14 +111,18 @@ const wake = (run, time) => {
 const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
 
 /**
- * When a second cancellation takes effect that came early, as in a double click. Revisions 1 and 2
- * do not wait for the cleanup's own steps.
+ * The time at which a second cancellation ends the run. One that comes early, as in a double click,
+ * waits until `abandonAt`. It also waits for the steps in flight, though under revisions 1 and 2
+ * not for those of the cleanup.
  * @param {Run} run
  */
 const abandonmentOf = ({ abandonAt = NEVER, isSettling, state }) =>
   isSettling || (rules >= 3 && state === 'running') ? NEVER : abandonAt
 
-/** @param {Run} run */
+/**
+ * Sets the timer for the earliest of the run's deadlines, or for now if work is left.
+ * @param {Run} run
+ */
 const schedule = (run) => {
   if (run.isBehind || run.removed < run.first) return wake(run, Date.now())
   const time = Math.min(dueOf(run), run.warmUntil ?? NEVER, abandonmentOf(run))
@@ -146,6 +150,8 @@ export const appendStart = (run, args) => {
 }
 
 /**
+ * Begins the next round: a new journal with these arguments, and with the signals that were not
+ * received.
  * @param {Run} run
  * @param {Arguments} args
  */
@@ -194,8 +200,8 @@ export const replaceExpired = (run, initial, args) => {
 
 /**
  * Completes a restart in the next event, which is the first with the new code, and so knows the
- * rules of the new journal. It also sets the time of the start entry, because an input may bring
- * that event forward.
+ * rules of the new journal. It also sets the time of the start entry, because an input may cause
+ * that event earlier than planned.
  * @param {Run} run
  */
 const beginRound = (run) => {
@@ -234,9 +240,10 @@ const WHILE_LIVE = [
 ]
 
 /**
+ * Ends the run. A run that was cancelled ends as cancelled, whatever `ending.state` says.
  * @param {Run} run
- * @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run: how its cleanup has
- *   ended
+ * @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] for a cancelled run, its `error` is
+ *   that of the cleanup
  */
 export const endRun = (run, ending) => {
   const unfinished = run.firstCleanupError ?? (run.isInCleanup && { ...ABANDONED })
@@ -376,14 +383,16 @@ export const advance = (run, fresh, isTrial = false) => {
       if (ending) endRun(run, ending)
       else continueInNextEvent(run)
     }
-    // A thrown error is produced again, which records the steps before it. Any other failure, such
-    // as a limit, would only stop this attempt too.
+    // If the event's first attempt has thrown an error, the function runs again up to that error,
+    // which records the steps before it. Any other failure, such as an exceeded limit, would stop
+    // this attempt too, so the run fails without running.
     else if (stopped === undefined || stopped.isThrown) execute(run, fresh)
     else endRun(run, { state: 'failed', error: { ...errorOf(stopped), ...place } })
   } catch (thrown) {
     const error = errorOf(thrown)
     if (isTrial && error.code === 'REPLAY_DIFFERS') throw thrown
-    // The node logs this, and finds the place in the author's files.
+    // The first attempt throws RUN_FAILED. The node logs this message, finds the place in the
+    // author's files, and runs the event again with `stopped`.
     const message = run.cancellation
       ? `the cleanup has failed with ${error.code}: ${error.message}`
       : error.message
@@ -395,7 +404,8 @@ export const advance = (run, fresh, isTrial = false) => {
 }
 
 /**
- * A run that may be resumed still records its inputs.
+ * Appends an input to the journal, and lets the function see it. A run that has ended only records
+ * the input, and only if it may be resumed.
  * @param {Run} run
  * @param {Input} input
  */

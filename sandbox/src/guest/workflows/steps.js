@@ -46,7 +46,7 @@ import { coded, measure, real, shortName, thrownPlaces } from './values.js'
  * @property {boolean} [isStray] whether it was begun as a cleanup ended, and so does not count as
  *   cleanup (cleanups.js)
  * @property {CleanupWait} [wait] under revision 2: of a sleep or a `receive` that cleanup has begun
- * @property {PendingStep} [repeated] under these rules: the interrupted request that it repeats
+ * @property {PendingStep} [repeated] under revision 2: the interrupted request that it repeats
  * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a
  *   response
  * @property {boolean} [hasOutcome] whether `take` has been called
@@ -96,13 +96,15 @@ export const blockedSteps = []
 export const series = new Map()
 
 /**
+ * Runs a task whose requests with this Idempotency-Key form a series.
  * @param {string} key
  * @param {() => Promise<unknown>} task makes the requests
  */
 export const inSeries = (key, task) => {
   if (execution.cancellation === undefined) series.set(key, undefined)
-  // Under revision 2 this promise is not traced (../old-data/marked/links.js), so the errors that
-  // the task catches do not turn the code after it into cleanup.
+  // A new promise is returned, instead of the task's. Under revision 2, code that awaits a function
+  // which has caught the cancellation becomes cleanup (../old-data/marked/frames.js). The errors
+  // that the task catches must not have that effect.
   const { promise, resolve, reject } = Promise.withResolvers()
   /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
   const end = (settle) => (result) => {
@@ -125,7 +127,10 @@ export const keepBegunSeries = () => {
  */
 export const isStillAwaited = (step) => step.waiters !== 0
 
-/** @param {PendingStep} step */
+/**
+ * Blocks a step because of a cancellation: it will throw RUN_CANCELLED.
+ * @param {PendingStep} step
+ */
 export const blockStep = (step) => {
   blockedSteps.push(step)
   if (!step.isWait) execution.hasPreventedWork = true

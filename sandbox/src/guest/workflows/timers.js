@@ -34,6 +34,7 @@ export const timers = new Map()
 export let lastTimer = 0
 
 /**
+ * Sets a timer, and returns its id. With `every`, it repeats.
  * @param {number} ms
  * @param {Timeout['fire']} fire
  * @param {number} [every]
@@ -44,6 +45,7 @@ export const addTimer = (ms, fire, every, isCleanup = false) => {
 }
 
 /**
+ * Creates `setTimeout`, or with `isRepeated` `setInterval`. `what` is its name in errors.
  * @type {(what: string, isRepeated: boolean) => (task: unknown, ms?: number | string, ...args:
  *   unknown[]) => number}
  */
@@ -83,8 +85,8 @@ AbortSignal.timeout = (ms) => {
 }
 
 /**
- * Fires the timers that are due until then. Timers that these set wait for a later entry, even
- * without a delay.
+ * Fires the timers that are due at or before `until`, the earliest first. Timers that these set
+ * wait for a later entry, even without a delay.
  * @param {number} until
  * @param {(timer: Timeout) => boolean} isChosen
  * @returns {Turns}

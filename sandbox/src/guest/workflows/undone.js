@@ -26,6 +26,7 @@ import { coded, isOwnCancellation, shortened, shortName, wraps } from './values.
  * @property {boolean} [hasOutcome]
  */
 
+/** The most steps in each list of the status. */
 const LISTED = 8
 
 /** After these errors, the destination may have acted. */
@@ -47,8 +48,8 @@ const refused = new Map()
 const unanswered = new Map()
 
 /**
- * The error of the latest step, if the code had caught the cancellation before, and that step was
- * refused too.
+ * Set if the code has caught the cancellation, and its latest step has been refused too: the error
+ * of that step. Such a step may have been an undeclared cleanup.
  * @type {Error | undefined}
  */
 let lateRefusal
@@ -129,9 +130,10 @@ export const isUnknown = ({ error, isInDoubt }) =>
   isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
 
 /**
- * A conclusive response to the same request settles the earlier attempts too.
+ * Records whether a request counts as unanswered. A conclusive response also settles the earlier
+ * attempts of the same request.
  * @param {NotedStep} step a request
- * @param {Outcome} outcome its first
+ * @param {Outcome} outcome the request's first outcome
  */
 export const noteAnswer = (step, outcome) => {
   if (outcome.isInDoubt) unanswered.set(step.digest, step)

@@ -24,7 +24,11 @@ export const refuse = (code, message) => {
  */
 export const withStack = new Set()
 
-/** @type {<Value>(value: Value, name: string, isCopied?: boolean) => Measured<Value>} */
+/**
+ * Returns the encoded size of a value, with its digest, or with a copy if `isCopied`. Throws
+ * VALUE_INVALID for what is not a value, and calls it `name` in the message.
+ * @type {<Value>(value: Value, name: string, isCopied?: boolean) => Measured<Value>}
+ */
 export const measure = (value, name, isCopied = false) => {
   try {
     const measured = host('measure', { value }, isCopied)
@@ -46,6 +50,7 @@ export const millisOf = (duration) => {
 }
 
 /**
+ * Converts arguments into a form that can be stored, in which no array holds undefined.
  * @param {unknown[]} args
  * @returns {Arguments}
  */
@@ -82,7 +87,7 @@ const causesOf = (thrown, told, depth = 3) => {
 }
 
 /**
- * Whether the error passes the test, or one that it wraps, as an SDK does.
+ * Whether the error, or an error that it wraps, passes the test. SDKs often wrap errors.
  * @type {(thrown: unknown, test: (error: object) => boolean, depth?: number) => boolean}
  */
 export const wraps = (thrown, test, depth = 3) => {
@@ -123,13 +128,14 @@ const printed = (value) => {
 export const thrownPlaces = new WeakMap()
 
 /**
+ * Converts anything that was thrown into an error that can be stored.
  * @param {unknown} thrown
  * @returns {CodedFailure & { thrownAt?: unknown }}
  */
 export const errorOf = (thrown) => {
   const error = Object(thrown)
-  // A disposal has failed while another error was on its way, and this wrapper says nothing about
-  // either.
+  // A SuppressedError means that a disposal has failed while another error was being thrown. Its
+  // own message describes neither, so the error of the disposal is reported.
   if (error.name === 'SuppressedError' && error.error instanceof Error) return errorOf(error.error)
   const { code, message = thrown, name } = error
   const isCoded = typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code)

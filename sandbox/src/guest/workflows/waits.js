@@ -49,7 +49,8 @@ const abortWith = (step, signal, reject) => {
 }
 
 /**
- * Revisions 1 and 2 ignore the option `signal`.
+ * Begins a sleep or a `receive`, and returns its promise. Revisions 1 and 2 ignore the option
+ * `signal`.
  * @param {() => Description} describe
  * @param {{ signal?: AbortSignal } | undefined} options
  */
@@ -122,7 +123,8 @@ export const receive = (wanted, options = {}) =>
 export function* deliverSignals() {
   while (signals.size > 0 && !execution.end) {
     /**
-     * The newest step for each name, or the oldest before revision 3.
+     * The `receive` that gets a signal of each name: the newest, or under revisions 1 and 2 the
+     * oldest.
      * @type {Map<string, PendingStep>}
      */
     const byName = new Map()

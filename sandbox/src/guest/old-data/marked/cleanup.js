@@ -38,7 +38,7 @@ let hasStepFailed = false
 
 /**
  * @param {{ isCleanup: boolean, kind: string }} step
- * @param {Outcome} outcome its first
+ * @param {Outcome} outcome the step's first outcome
  */
 export const noteOutcome = ({ isCleanup, kind }, { error, value }) => {
   const isFailure = error !== undefined || (kind === 'fetch' && Object(value).status >= 400)
@@ -62,7 +62,11 @@ export const cleanupWait = ({ isCleanup, scope }, until = Number.POSITIVE_INFINI
       }
     : undefined
 
-/** @param {CleanupWait} wait */
+/**
+ * Whether the cleanup that waits has begun a call or a request, or follows a failed step of
+ * cleanup.
+ * @param {CleanupWait} wait
+ */
 const isCleanupInProgress = ({ scope, followsFailure }) => followsFailure || scope?.hasStep === true
 
 /** @param {CleanupWait | undefined} wait */
@@ -81,6 +85,7 @@ export const noteAbandonedCleanup = (what, site = Object.assign(new Error(), { s
 }
 
 /**
+ * Records a cleanup as abandoned because its wait was refused, unless that was only a pause.
  * @param {CleanupWait | undefined} wait
  * @param {string} kind
  */
@@ -102,8 +107,8 @@ const LOGGED_REFUSALS = 10
 let refusals = 0
 
 /**
- * Code that goes on after the cancellation may have meant to compensate, in a form that the marks
- * do not show.
+ * Logs a call or a request that was refused. The code may have meant it as cleanup, in a form that
+ * the marks do not reveal.
  * @param {string} name
  */
 export const noteRefusedStep = (name) => {
@@ -120,7 +125,8 @@ const isFromNewWork = (thrown, depth = 3) =>
   (depth > 0 && !hasStepFailed && thrown instanceof Error && isFromNewWork(thrown.cause, depth - 1))
 
 /**
- * Cleanup that throws a declined payment's error again has not failed.
+ * Whether an error counts as a failure of cleanup. The cancellation itself does not. Nor does an
+ * error of new work that cleanup throws again, such as that of a declined payment.
  * @param {unknown} thrown
  */
 export const isCleanupFailure = (thrown) => !isOwnCancellation(thrown) && !isFromNewWork(thrown)

@@ -10,7 +10,7 @@
 //   - once it has been told of the cancellation, by catching an error or by awaiting something that
 //     has caught one;
 //   - but not while it repeats the loop in which it was told. That is the next item of a batch, or
-//     a retry. A state machine that has turned to a new state repeats nothing.
+//     a retry. A state machine that has turned to a new state does not count as repeating.
 //
 //   link      the record of a promise: what it waits for (`hold`, `release`), and how many wait for
 //             it (links.js). A frame is the link of its call's promise
@@ -48,14 +48,21 @@ import { Link, linked, linkOf } from './links.js'
  */
 
 /**
- * The values of `told`, which says what a frame knows of the cancellation. `ignored`: a handler has
- * caught the error, but left no trace of it.
+ * The values of `told`, which says what a frame knows of the cancellation:
+ *
+ *   no       nothing
+ *   ignored  a handler has caught the error, but has left no trace of it, like `.catch(() => {})`
+ *   caught   code has caught the error, and may act on it
  */
 export const TOLD = { no: 0, ignored: 1, caught: 2 }
 
 /**
- * What an `await` is told by an ignored error, if its value is used; if its value is not used; and
- * if it is not used inside a `try` with a `catch`.
+ * The `told` that a frame gets when it awaits a promise whose error was `ignored`. The index is the
+ * `use` that the bundler passes to `wait`:
+ *
+ *   0  the awaited value is used
+ *   1  it is not used
+ *   2  it is not used, and the `await` is inside a `try` with a `catch`
  */
 const IGNORED_BY_USE = [TOLD.caught, TOLD.ignored, TOLD.no]
 
@@ -107,10 +114,14 @@ export class Frame extends Link {
    */
   outerScope
   /**
-   * Whether the frame has left a `try` in which the cancellation came, or is in a state that
-   * compensates.
+   * Whether the frame's further code is cleanup because it has left a `try` during which the
+   * cancellation came (`passed`), or is in a state that compensates (`branch`).
    */
   hasPassed = false
+  /**
+   * Whether the frame repeats the loop in which it was told of the cancellation. It is then no
+   * cleanup.
+   */
   isRepeating = false
   /**
    * The latest error that it has seen.
@@ -180,7 +191,11 @@ export class Frame extends Link {
     if (this.interrupt) this.suspend(this.interrupt)
   }
 
-  /** @param {Frame['interrupt']} interrupt undefined when the wait is over */
+  /**
+   * Records that the frame waits, and adds it to `suspended` if a cancellation may have to
+   * interrupt it.
+   * @param {Frame['interrupt']} interrupt undefined when the wait is over
+   */
   suspend(interrupt) {
     this.interrupt = interrupt
     // A cancellation makes `Promise.all` leave its other branches, which still have to clean up.
@@ -190,12 +205,18 @@ export class Frame extends Link {
     else suspended.delete(this)
   }
 
-  /** @param {number} told */
+  /**
+   * Raises what the frame knows of the cancellation (TOLD).
+   * @param {number} told
+   */
   tell(told) {
     this.told = Math.max(this.told, told)
   }
 
-  /** Jobs run in order, so this one makes the frame current for the job that is queued next. */
+  /**
+   * Makes this frame `current` for the next promise job that is queued. Jobs run in order, so it
+   * queues a job ahead of that one, which sets `current`.
+   */
   resumeNext() {
     then.call(resolved, () => {
       current = this
@@ -203,7 +224,7 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks the operand of an `await`.
+   * Marks the operand of an `await`, and returns what to await in its place.
    * @param {unknown} value
    * @param use an index of IGNORED_BY_USE
    */
@@ -273,8 +294,8 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks what the frame returns. The engine would adopt a promise by its `then`, and so count as a
-   * waiter for ever.
+   * Marks what the frame returns. A promise is replaced by a thenable. QuickJS would otherwise call
+   * the promise's patched `then`, which would count as a waiter for ever.
    * @param {unknown} value
    */
   follow(value) {
@@ -313,8 +334,8 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks the beginning of cleanup. The count is 0 for an `if` that tests whether the `try` before
-   * it has failed, when it has not.
+   * Marks the beginning of a block of cleanup. That may also be an `if` which tests whether the
+   * `try` before it has failed. The count is 0 if that `try` has succeeded.
    */
   begin(count = 1) {
     this.blocks += count
@@ -322,13 +343,17 @@ export class Frame extends Link {
     current = this
   }
 
-  /** Marks its end. */
+  /** Marks the end of a block of cleanup. */
   end(count = 1) {
     this.blocks -= count
     if (this.blocks === 0) this.scope = this.outerScope
   }
 
-  /** Marks the statement that may be the backoff of a retry. The retries of cleanup are cleanup. */
+  /**
+   * Marks a statement that may be the backoff of a retry, and makes its scope a "pause". This
+   * applies only in the first handler: when cleanup retries its own step, the backoff is part of
+   * that cleanup.
+   */
   pause() {
     if (this.isInFirstHandler) this.scope = { hasStep: false, isPause: true }
   }
@@ -350,7 +375,8 @@ export class Frame extends Link {
   }
 
   /**
-   * Marks its end. That code follows whether the `try` fails or not, as a `finally` does.
+   * Marks the end of such a `try`. The code after it runs whether the `try` fails or not, as a
+   * `finally` does. So that code is cleanup if the cancellation came during the `try`.
    * @param {boolean} hasBegunInTime
    */
   passed(hasBegunInTime) {
@@ -441,7 +467,10 @@ export class Frame extends Link {
 /** The frame whose code is running. */
 export let current = new Frame(undefined)
 
-/** @type {<Result>(frame: Frame, task: () => Result) => Result} */
+/**
+ * Runs a task with this frame as `current`.
+ * @type {<Result>(frame: Frame, task: () => Result) => Result}
+ */
 export const within = (frame, task) => {
   const outer = current
   current = frame

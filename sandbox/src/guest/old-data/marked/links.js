@@ -102,7 +102,8 @@ const recount = (first, waiters, listeners) => {
 }
 
 /**
- * A WeakMap would keep a link for ever, because a link refers to its promise.
+ * Attaches a link to a promise, as a property. A WeakMap would keep the link for ever, because a
+ * link refers to its promise.
  * @type {<Type extends object>(promise: Type, link: Link) => Type}
  */
 export const linked = (promise, link) => Object.defineProperty(promise, LINK, { value: link })

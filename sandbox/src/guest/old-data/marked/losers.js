@@ -70,8 +70,9 @@ export const parkLosers = () => {
 }
 
 /**
- * Unparks the recent losers if the function has nothing else to wait for. It must depend on one in
- * another way, such as a loop that sets a variable.
+ * Unparks the recent losers. It is called if the function has nothing else to wait for. The
+ * function must then depend on a loser without awaiting it, for example through a variable that a
+ * loop of `receive` sets.
  */
 export const reviveLosers = () => {
   const waiter = new Link()

@@ -45,14 +45,16 @@ class Group extends Frame {
   }
 
   /**
-   * A promise of the group has settled.
+   * Called when a promise of the group has settled. If that decides the group, it stops waiting for
+   * the others.
    * @param {Frame} member
    * @param {boolean} isRejected
    * @param {unknown} result
    */
   hear({ told }, isRejected, result) {
     const { kind } = this
-    // The first error hides all later ones, and so it would hide a branch whose cleanup fails.
+    // A decided group ignores later errors. The failure of another branch's cleanup would be lost
+    // that way, so it is recorded here.
     if (this.isDecided && isRejected && execution.isCancellationThrown && isCleanupFailure(result))
       execution.hiddenFailure ??= { thrown: result }
     if (this.isDecided) return
@@ -99,7 +101,8 @@ function tracedThen(onValue, onError) {
   const usesValue = hasEffects(onValue)
   frame.hasCode = !isOfCombinator && (usesValue || hasEffects(onError))
   frame.isPassive = isInFinally || !usesValue
-  // What a constructor only guards with `.catch` is work in the background, and no part of a race.
+  // A group waits only for the promises whose value it uses. If the executor of `new Promise` only
+  // adds a `.catch` to a promise, that is work in the background, and no part of a race.
   if (!frame.isPassive) group?.hold(frame)
   frame.hold(source)
   return linked(derived, frame)
@@ -210,7 +213,10 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
 
 if (rules === 2) tracePromises()
 
-/** What the marks in a bundle call. Without this, they do nothing. */
+/**
+ * The functions that the marks in a bundle call. Under other revisions this is undefined, and the
+ * marks do nothing.
+ */
 export const marks =
   rules === 2
     ? {
