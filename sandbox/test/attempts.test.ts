@@ -1,5 +1,6 @@
-// Attempts: short invocations run in the caller's thread, with the outcome and the counts that a
-// worker gives; all others leave nothing behind and hold the thread for a bounded number of steps.
+// Tests attempts. A short invocation runs in the caller's thread, with the same outcome and counts
+// as in a worker. Any other leaves nothing behind, and blocks the thread for a bounded number of
+// steps.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { createSandbox, type Invocation, type Sandbox } from '../src/index.ts'
@@ -23,7 +24,7 @@ function got(code: string, more: Partial<Invocation> = {}): Invocation {
   return { code, event: event('get'), ...more }
 }
 
-/** An attempt of each, none of which rests from the one before. */
+/** A new sandbox, in which no code is backing off after an earlier attempt. */
 function fresh(): Promise<Sandbox> {
   return createSandbox({ workers: 1, attempts: true })
 }
@@ -163,8 +164,8 @@ describe('attempts: attacks', async () => {
 })
 
 /**
- * Loading, reading the object and the event, the handler, writing the outcome, telling why it
- * threw.
+ * The steps for loading, and five budgets: for reading the object, reading the event, the handler,
+ * writing the outcome, and describing an exception.
  */
 const MOST_STEPS = ATTEMPT.limits.loadSteps + 5 * ATTEMPT.limits.steps
 
@@ -205,7 +206,7 @@ describe('attempts: codes that take too much', () => {
       assert.equal(attempts.run(request(code)), undefined)
     }
     for (let index = 0; index < 100; index++) ask(`${LOOP} // ${index}`)
-    // What a second holds, and the one that empties it.
+    // The token bucket starts with one second's steps. The attempt that overdraws it still runs.
     assert.equal(attempted, Math.ceil((1_000 * ATTEMPT.stepsPerMs) / COSTLY))
     const before = attempted
     for (now = 1; now <= 100; now++)
@@ -216,7 +217,7 @@ describe('attempts: codes that take too much', () => {
 })
 
 /**
- * Of an attempt of an endless loop that has to be loaded: all its steps count but the free ones,
- * and those of reading nothing.
+ * What the token bucket is charged for loading and attempting an endless loop: all steps but the
+ * free ones, and the steps for reading an empty input.
  */
 const COSTLY = ATTEMPT.limits.loadSteps + ATTEMPT.limits.steps - ATTEMPT.freeSteps

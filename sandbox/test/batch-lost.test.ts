@@ -1,4 +1,4 @@
-// An event that costs its job the worker takes no other event of the batch with it.
+// Tests that when one event of a batch makes its worker hang, the batch's other events still run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue } from '@halley/model'

@@ -1,5 +1,5 @@
-// Heaps that objects keep for `comet.cached`, on real workers: what each stamp finds, and that
-// neither a heap nor all of them grow without end.
+// Tests the heaps that objects keep for `comet.cached`, on real workers: which heap an event gets
+// for each stamp (../src/cache/caches.ts), and that their sizes are bounded, singly and together.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createPrng } from '@halley/basics'

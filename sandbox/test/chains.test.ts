@@ -622,7 +622,7 @@ test('when there is no room, the handler that wants to wait fails, and nobody el
   assert.ok(!full.ok && full.error.code === 'BUSY', comparableReply(full))
   assert.ok(goOn(machine, 1, 1, 2).ok)
   assert.ok(start(machine, 9999, 1).ok)
-  // By bytes: each holds as much as it may.
+  // The limit on bytes: each of these handlers holds nearly all the memory that it may.
   const large = new Machine(module, 1e8)
   const code = object(
     'async onGet ()',

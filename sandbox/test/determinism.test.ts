@@ -26,13 +26,13 @@ async function outcomes(sandbox: Sandbox, invocations: readonly Invocation[]): P
 }
 
 /**
- * The clock is a backstop and may differ; on a machine that is busy with other work it must not be
- * what ends a handler.
+ * A high wall-clock limit. That limit is not deterministic, so it must not end a handler on a busy
+ * machine.
  */
 const PATIENT_MS = 60_000
 
-// Started by itself, this file prints what it computes, from the last to the first; the test
-// compares that with its own.
+// With `--print`, this file prints its outcomes, computed in reverse order. The test starts it as a
+// process, and compares these with its own.
 if (process.argv.includes('--print')) {
   const sandbox = await createSandbox({ workers: 0 })
   process.stdout.write(JSON.stringify(await outcomes(sandbox, INVOCATIONS.toReversed())))

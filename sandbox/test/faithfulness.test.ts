@@ -1,6 +1,6 @@
-// Metering changes nothing but the meters: programs answer exactly what the interpreter answers as
-// it was shipped, and a second sandbox, which runs them in the opposite order, counts exactly what
-// the first counted.
+// Tests that metering does not change the language. Each program in programs/ must give the same
+// result in the sandbox as in the unmodified interpreter. A second sandbox runs them in reverse
+// order, and must count the same usage.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { runInThisContext } from 'node:vm'
@@ -17,7 +17,7 @@ const LIMITS: Partial<Limits> = {
   wallClockMs: 60_000
 }
 
-// What the printer makes of the program's answer, or of what its promise came to.
+// A module that prints the program's result, or the result of its promise (printer.ts).
 function printing(body: string): string {
   return object(
     'onGet (caller)',

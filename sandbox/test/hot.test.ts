@@ -241,7 +241,7 @@ test('counts are the same whatever ran before', () => {
     request(GREETING, { state: { value: 'y'.repeat(20_000) } })
   ]
   const expected = comparableReply(new Machine(module, 1e8).run(one))
-  // One that keeps everything, one that keeps nothing, and one that keeps some.
+  // Three machines: one caches all images, one none, and one a few.
   for (const machine of [
     new Machine(module, 1e8, 1e8, 0),
     new Machine(module, 0, 0),

@@ -1,5 +1,4 @@
-// After any attack, restoring an image makes the whole linear memory and all globals what they
-// were.
+// Tests that after any attack, restoring an image resets the whole linear memory and all globals.
 
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
@@ -38,8 +37,8 @@ before(async () => {
 })
 
 /**
- * Not all that a handler may use: attacks.test.ts looks at the memory after those that use up
- * everything.
+ * Fewer steps than the default. attacks/attacks.test.ts checks the memory after attacks that use
+ * the full budget.
  */
 const budget = { ...DEFAULT_LIMITS, steps: 200_000, names: HANDLER_NAMES }
 
@@ -144,7 +143,7 @@ test('images upon images come back byte for byte, in any order', () => {
 describe('what was written without a mark', () => {
   const at = () => images.resting + 70_000
 
-  // Whether it is gone after the next restoring.
+  // Whether the next restore undoes what `write` does to the memory.
   function isRestored(write: () => void): boolean {
     images.restore(images.base)
     const pristine = instance.memory.slice()

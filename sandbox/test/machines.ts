@@ -1,5 +1,5 @@
-// Machines of this thread, for tests that look behind the sandbox: requests as the sandbox makes
-// them, replies without the one figure that is not reproducible.
+// Helpers for tests that run a machine (../src/machine/machine.ts) directly, in this thread: they
+// build requests as the sandbox does, and make replies comparable.
 
 import type { EventType, Limits, Value } from '../src/index.ts'
 import { DEFAULT_LIMITS } from '../src/limits.ts'

@@ -1,5 +1,5 @@
-// Workers that die: whatever becomes of them, every invocation is answered, and only what was
-// running fails.
+// Tests the loss of workers: every invocation is still answered, and only the one that was running
+// fails.
 import assert from 'node:assert/strict'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
 import { afterEach, beforeEach, type TestContext, test } from 'node:test'
@@ -17,7 +17,7 @@ const instead: string[] = []
 /** In place of a script: the system refuses the thread. */
 const REFUSED = 'refused'
 
-// The workers that sandboxes start go by here.
+// Intercepts the workers that sandboxes start.
 beforeEach(() => {
   started.length = 0
   instead.length = 0

@@ -110,7 +110,7 @@ function read(receiver: JobReceiver): MachineRequest {
 
 test('a code that the worker had to forget is sent again', (context) => {
   const { here, there } = ring(context)
-  // Room for two codes of 1,000 characters and what an entry counts beside.
+  // Room for two codes of 1,000 characters and the overhead of their entries.
   const sender = new JobSender(here, 5000)
   const receiver = new JobReceiver(there)
   const names = ['a', 'b', 'a', 'c', 'a', 'b', 'c', 'c', 'a']
@@ -216,7 +216,7 @@ test('a reader that is woken for nothing sleeps on', async () => {
   const woken = new Promise((resolve, reject) =>
     worker.once('message', resolve).once('error', reject)
   )
-  // It was asleep when a wake finds it.
+  // Waits until the reader is asleep: `notify` returns the number of threads that it has woken.
   while (Atomics.notify(new Int32Array(memory), 0) === 0)
     await new Promise((next) => setImmediate(next))
   const writer = new RingWriter({ memory, port: port1 })

@@ -1,4 +1,5 @@
-// The pool as callers see it: fairness, bounds, the backstop, and a quiet end.
+// Tests the pool of workers as callers see it: fairness, the queue's bounds, the wall-clock limit,
+// and closing.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'

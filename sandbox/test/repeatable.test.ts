@@ -24,8 +24,8 @@ async function isRepeatable(sandbox: Sandbox, asked: Invocation): Promise<boolea
 }
 
 /**
- * Every way to something that is not in the input: each with what stands before the object, if
- * anything.
+ * Handlers that read something other than their input, such as the clock. `head` is code in front
+ * of the default export.
  */
 const LOOKING: Readonly<Record<string, readonly [body: string, head?: string]>> = {
   'Date.now()': ['return Date.now()'],
@@ -61,7 +61,7 @@ const LOOKING: Readonly<Record<string, readonly [body: string, head?: string]>> 
   'a random number where a function is asked for': ['return ["a"].map(Math.random)[0] < 2']
 }
 
-/** What reads the input alone, however strangely. */
+/** Handlers that read only their input, even if in odd ways. */
 const REPEATABLE: Readonly<Record<string, readonly [body: string, head?: string]>> = {
   nothing: ['return null'],
   'state, local, caller': ['return [this.value ?? 0, local.gets ?? 0, caller.id]'],

@@ -1,5 +1,5 @@
-// Holds the one-pass translation of states against the general codecs: a batch has to come to the
-// same as single invocations on values.
+// Checks the one-pass translation of states (../src/translation/) against the general codecs. A
+// batch, which uses the translation, must have the same outcomes as single invocations.
 import { decodeValue, encodeValue, ModelError, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Sandbox, StoredOutcome } from '../src/index.ts'
 import { comparable } from './support.ts'

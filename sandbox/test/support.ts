@@ -1,5 +1,5 @@
-// What the tests of the sandbox share: one way to ask, and outcomes without the one figure that is
-// not reproducible.
+// Helpers that the tests of the sandbox share: they build objects and events, run a handler, and
+// make outcomes comparable.
 import {
   createSandbox,
   type Invocation,

@@ -1,5 +1,5 @@
-// The interpreter as its package ships it, without meters: what it answers is what the sandbox must
-// answer.
+// Runs code in the unmodified interpreter, without meters. Its results are the reference for the
+// sandbox.
 import {
   newQuickJSWASMModule,
   type QuickJSContext,
@@ -7,7 +7,7 @@ import {
   type QuickJSWASMModule
 } from 'quickjs-emscripten'
 
-/** What a handler came to: what it answered, or `name: message` of what it threw, and where. */
+/** A handler's result, or else `name: message` of what it threw, and where. */
 export type Answer =
   { readonly answered: unknown } | { readonly threw: string; readonly stack: string }
 
@@ -24,7 +24,8 @@ export async function runUnmetered(
   return run(context, code, JSON.stringify(caller))
 }
 
-// A context is not taken apart after its program: the whole interpreter is dropped after this many.
+// Contexts are not disposed of one by one. Instead, the whole interpreter is dropped after this
+// many.
 const CONTEXTS = 50
 
 // Bytes of stack at which the shipped build throws its own error. Without it, recursion ends at the

@@ -4,16 +4,15 @@ import type { ErrorCode, Invocation } from '../../src/index.ts'
 import { event } from '../support.ts'
 
 export interface Attack {
-  /** What it tries, in a sentence or two. */
+  /** What the attack tries, in a sentence or two. */
   readonly tries: string
   /**
-   * What may stop each of its cases; 'ok' where one may also end in peace, having harmed nobody but
-   * itself.
+   * The error codes with which a case may end. 'ok' allows a case to finish without an error.
    */
   readonly stoppedBy: readonly (ErrorCode | 'ok')[]
   /**
-   * Variants, by name: the source of a module whose onGet is called once, or invocations one at a
-   * time.
+   * The variants of the attack, by name. Each is the source of a module whose onGet is called once,
+   * or a list of invocations that run in order.
    */
   readonly cases: Readonly<Record<string, string | readonly Step[]>>
 }
@@ -26,7 +25,10 @@ export interface Step extends Partial<Invocation> {
   readonly leaves?: unknown
 }
 
-/** A module's source, as it stands. `\`` and `\${` are what they say; `${…}` is filled in here. */
+/**
+ * A template tag for a module's source. Backslashes are kept, except that `\`` and `\${` lose
+ * theirs. An unescaped `${…}` is filled in here.
+ */
 export function module(
   strings: TemplateStringsArray,
   ...parts: readonly (string | number)[]
@@ -46,7 +48,9 @@ export function stepsOf(source: string | readonly Step[]): readonly Step[] {
   return typeof source === 'string' ? [{ code: source }] : source
 }
 
-/** What is asked of the sandbox in a step. On a busy machine the clock must not be what ends it. */
+/**
+ * The invocation for a step. Its wall-clock limit is high, so that a busy machine does not end it.
+ */
 export function invocationOf(step: Step): Invocation {
   const { replies: _, leaves: __, limits, ...invocation } = step
   return { event: event('get'), ...invocation, limits: { wallClockMs: 60_000, ...limits } }

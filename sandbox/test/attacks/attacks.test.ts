@@ -1,4 +1,4 @@
-// Every attack of the catalogue fails. How each is judged: examine.ts.
+// Tests that the sandbox withstands every attack of the catalogue. examine.ts judges each one.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { after, test } from 'node:test'

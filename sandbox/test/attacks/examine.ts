@@ -1,12 +1,11 @@
-// How an attack is judged. Every case runs three times: in a worker of the sandbox that has not
-// seen it, there again, and in a machine of this thread that loads it again. Then
+// Judges an attack. Every case runs three times: twice in a worker of the sandbox, the first time
+// without a cached image, and once in a machine of this thread. The sandbox has withstood it if:
 //
-// - what stopped it is one of the typed errors that the attack names, and what it answered is what
-//   the attack expects;
-// - what it used is within the limits, and each run used the same and answered the same;
-// - the next invocation of another object answers byte for byte what it answers in a fresh sandbox;
-// - and after that invocation the linear memory is byte for byte what it was when no attack had run
-//   before it.
+// - the case ends with one of the errors that the attack names, and with the expected reply;
+// - its usage is within the limits, and all three runs have the same usage and outcome;
+// - the next invocation of another object (WITNESS) has exactly the outcome that it has in a fresh
+//   sandbox;
+// - after that invocation, the linear memory is byte for byte what it was before any attack.
 import {
   createSandbox,
   type EventType,
@@ -25,16 +24,19 @@ export interface Finding {
   readonly outcomes: readonly string[]
   /** What is wrong; empty when the attack failed, as it should. */
   readonly problems: readonly string[]
-  /** What stopped the case's dearest step: an error's code, or 'ok'. */
+  /** How the step that used the most native steps has ended: an error's code, or 'ok'. */
   readonly stoppedBy: string
   readonly instructions: number
   readonly steps: number
   readonly memory: number
-  /** In the worker, of each run, load included where it was loaded. */
+  /** For each of the three runs: the time of its slowest step, including any loading. */
   readonly microseconds: readonly number[]
 }
 
-/** Leaves the mark of whatever is wrong with built-ins, hidden state, chance, time or texts. */
+/**
+ * An object whose reply changes if an attack has damaged built-ins, hidden state, randomness, the
+ * clock or strings.
+ */
 const WITNESS = module`
   const tag = (strings) => strings
   export default {
@@ -52,9 +54,10 @@ const WITNESS = module`
   }`
 
 export class Examiner {
-  /** In this thread. */
+  /** A sandbox in this thread, whose memory can be inspected. */
   readonly local: LocalSandbox
   readonly #sandbox: Sandbox
+  /** The outcome of WITNESS before any attack. */
   readonly #testimony: string
   readonly #pristine: Uint8Array
 
@@ -67,8 +70,8 @@ export class Examiner {
 
   static async open(): Promise<Examiner> {
     const local = await localSandbox(SANDBOX_LIMITS.imageBytes)
-    // From a fresh image, from a restored one, and from one that has its state: as it will be from
-    // then on.
+    // WITNESS runs from a fresh image, from a restored one, and from one that has its state. All
+    // later runs use that last image, so the memory is then comparable.
     for (let round = 0; round < 3; round++) await testify(local)
     return new Examiner(await createSandbox({ workers: 1 }), local, await testify(local))
   }
@@ -86,9 +89,9 @@ export class Examiner {
   }
 
   /**
-   * What is wrong after something ran in this thread's machine; empty when nothing is. Constants
-   * may only change when it was stopped in the middle of anything, because only then are they
-   * restored.
+   * Lists the damage that earlier invocations have left in this thread's machine. The interpreter's
+   * constants may differ only after a failure, because only then are they restored.
+   * @param last the outcome of the last invocation
    */
   async disturbed(last: Outcome | undefined): Promise<string[]> {
     const problems: string[] = []
@@ -143,9 +146,9 @@ export class Examiner {
 const CONSTANT_BYTES = 65_536
 
 /**
- * Below the first constant lies nothing. An interpreter that is asked where it was when a budget
- * ran out, in the middle of something, may write there through a null pointer; after a failure this
- * is copied back before anything else runs.
+ * The unused bytes below the first constant. When a budget runs out, the interpreter is asked for
+ * its stack trace in an inconsistent state, and may write here through a null pointer. After a
+ * failure these bytes are restored before anything else runs.
  */
 const NOBODYS_BYTES = 1024
 
@@ -188,14 +191,14 @@ function judge(outcome: Outcome, step: Step, { stoppedBy }: Attack): string[] {
   ]
 }
 
-/** What an outcome used beyond the limits. */
+/** A message for each limit that the outcome's usage exceeds. */
 export function beyondLimits(
   outcome: Outcome,
   limits: Limits,
   event: EventType | undefined
 ): string[] {
   const { instructions, steps, memory } = outcome.usage
-  // What failed before any handler ran tells what its loading took.
+  // If an invocation has failed before any handler ran, its usage is that of loading.
   const load = event === 'load' || (!outcome.ok && outcome.error.handler === undefined)
   return [
     ['instructions', instructions, load ? limits.loadInstructions : limits.instructions] as const,

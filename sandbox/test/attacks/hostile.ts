@@ -1,7 +1,7 @@
 // Values that callers might hand to the sandbox, by mistake or on purpose.
 import type { Value } from '../../src/index.ts'
 
-/** Lets what is not a value pass for one. */
+/** Casts anything to a `Value`, so that a test can pass it to the sandbox. */
 export function hostile(value: unknown): Value {
   return value as Value
 }

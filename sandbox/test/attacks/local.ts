@@ -1,6 +1,6 @@
 // A sandbox whose machine runs in this thread, so that tests can look at the linear memory behind
-// it. Everything else is the sandbox as it is: the same checks on the way in, the same machine, the
-// same reading of the outcome.
+// it. Only the pool is replaced: the checks of the input, the machine and the decoding of the
+// outcome are the real ones.
 import { createSandbox, type Sandbox } from '../../src/index.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { Pool } from '../../src/pool/pool.ts'
@@ -30,7 +30,7 @@ export async function localSandbox(imageBytes: number): Promise<LocalSandbox> {
   }
 }
 
-// The machine keeps its memory to itself; the engine's constructor sees it go by.
+// A machine does not expose its memory, so this intercepts the call of `new WebAssembly.Memory`.
 function openMachine(
   module: WebAssembly.Module,
   imageBytes: number

@@ -21,8 +21,7 @@ const ROUNDS = 3
 const IMAGE_BYTES = 1_000_000
 
 /**
- * Stopped early: here an attack need not last, as long as it takes what it can get. attacks.test.ts
- * lets each use up its budget.
+ * A low limit, which keeps this test fast. attacks.test.ts runs each attack with its full budget.
  */
 const SHORT = { steps: 200_000 }
 
@@ -37,7 +36,7 @@ async function measure(): Promise<Memory[]> {
           await sandbox.invoke({ ...invocation, limits: { ...invocation.limits, ...SHORT } })
       }
     }
-    // Twice, because finalizers of the first run let go of more.
+    // Collects twice, because the finalizers of the first collection release more memory.
     for (let run = 0; run < 2; run++) {
       globalThis.gc?.()
       await new Promise((resolve) => setImmediate(resolve))
@@ -58,8 +57,7 @@ if (process.argv.includes('--print')) {
       { encoding: 'utf8' }
     )
     const [, second, last] = JSON.parse(printed) as Memory[]
-    // The first round fills what may be filled: caches of bounded size, and what the engine
-    // compiled.
+    // The first round is ignored, because it fills the bounded caches and makes V8 compile code.
     for (const [figure, max] of [
       ['heapUsed', 4_000_000],
       ['external', 2_000_000],

@@ -1,6 +1,6 @@
-// Every function that an object can reach, called with hostile receivers and arguments: each call
-// ends typed, within its limits, the same way twice, and leaves nothing behind.
-// `npm run fuzz -- --sweep` makes all calls instead of some.
+// Calls every function that an object can reach, with hostile receivers and arguments. Each call
+// must succeed or fail with a known error code, stay within its limits, end the same way twice, and
+// leave nothing behind. `npm run fuzz -- --sweep` makes all calls instead of some.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { ExaminerThread } from './thread.ts'

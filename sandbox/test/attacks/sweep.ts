@@ -2,8 +2,8 @@
 // hidden prototypes of generators, iterators and async functions, is called with hostile receivers
 // and arguments.
 //
-// The object under test walks its own world, so a new built-in of the interpreter is swept without
-// being listed here. One call is one invocation: caller.payload says which function, which
+// The object under test finds these functions itself, so a new built-in of the interpreter is swept
+// without being listed here. One call is one invocation: caller.payload says which function, which
 // receiver, which arguments.
 
 import type { Outcome } from '../../src/index.ts'
@@ -12,7 +12,10 @@ import { comparable, event } from '../support.ts'
 import { module } from './attack.ts'
 import { beyondLimits, codeOf, type Examiner } from './examine.ts'
 
-/** Answers the names of all functions for no payload; else calls one of them. */
+/**
+ * An object that calls the function which its payload names. Without a payload it returns the
+ * `World`.
+ */
 const SWEEPER = module`
   const { getOwnPropertyDescriptor, getPrototypeOf } = Object
   const { apply, construct, ownKeys } = Reflect
@@ -106,8 +109,8 @@ const SWEEPER = module`
   }`
 
 /**
- * The walk happens once, at load, and takes more than loading is given. The calls themselves have
- * the default limits.
+ * SWEEPER finds the functions while it loads, which takes more instructions than the default
+ * allows. The calls themselves have the default limits.
  */
 const SWEEP_LIMITS = { loadInstructions: 1_000_000 } as const
 
@@ -119,9 +122,9 @@ export interface Call {
 }
 
 export interface World {
-  /** Names of all functions, by the ways on which they were first reached. */
+  /** All functions, each named by the first path that led to it. */
   readonly functions: readonly string[]
-  /** Names of what they are called with. */
+  /** The names of the hostile values that serve as receivers and arguments. */
   readonly things: readonly string[]
 }
 
@@ -136,7 +139,7 @@ function ask({ local }: Examiner, call: Call | undefined): Promise<Outcome> {
   return local.invoke({ code: SWEEPER, event: event('get', { caller }), limits: SWEEP_LIMITS })
 }
 
-/** What may come of a call; all else is a failure of the sandbox. */
+/** The ways in which a call may end. Any other is a failure of the sandbox. */
 const TYPED = [
   ...['ok', 'HANDLER_THREW', 'VALUE_INVALID', 'PROMISE_PENDING'],
   ...['INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED', 'MEMORY_EXCEEDED', 'STACK_EXCEEDED']
@@ -165,14 +168,14 @@ export async function sweep(
   return [...problems, ...(await examiner.disturbed(last))]
 }
 
-// A handler that waits for its host is given a name, another one each time.
+// The outcome without the id of its chain, which differs each time.
 function unnamed(outcome: Outcome): string {
   return comparable(outcome).replace(/"chain":"\d+"/, '"chain":')
 }
 
 /**
- * The calls of the daily sweep: a function with a third of the receivers, the arguments drawn by a
- * fixed rule.
+ * The calls that sweep.test.ts makes of one function: with a third of the receivers, and with
+ * arguments that a fixed rule chooses.
  */
 export function* someCalls(which: number, things: number): Generator<Call> {
   for (let first = which % 3; first < things; first += 3) {

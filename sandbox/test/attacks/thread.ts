@@ -1,6 +1,5 @@
-// A thread of its own for the examiner, with as much native stack as the sandbox gives its workers
-// and some more: how deep the interpreter may recurse must be decided by its meters, wherever it
-// runs.
+// Runs the examiner (examine.ts) in a thread with more native stack than the sandbox gives its
+// workers. So the meters, and not the thread's stack, decide how deep the interpreter may recurse.
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker } from 'node:worker_threads'
@@ -28,7 +27,9 @@ export class ExaminerThread {
     return this.#ask({ ask: 'world' }) as Promise<World>
   }
 
-  /** Sweeps a built-in, by its place in the world; tells what is wrong. */
+  /**
+   * Sweeps the built-in with this index in `World.functions` (sweep.ts), and returns the problems.
+   */
   sweep(which: number, all = false): Promise<string[]> {
     return this.#ask({ ask: 'sweep', which, all }) as Promise<string[]>
   }

@@ -35,11 +35,11 @@ const { value: anyValue } = fc.letrec<{ value: Value }>((tie) => ({
   )
 }))
 
-/** Items of a damaged message that are read; there may be said to be any number. */
+/** The most items that are read of a damaged message, which may claim to have any number. */
 const READ = 8
 const MOST_BYTES = 10_000
 
-/** Messages that the encoder wrote, damaged, and texts of bytes that nobody wrote. */
+/** Valid messages with damage, and arbitrary bytes. */
 export const anyMessage: fc.Arbitrary<Uint8Array> = fc.oneof(
   fc.tuple(fc.array(anyValue, { maxLength: 4 }), anyMutations).map(([values, mutations]) => {
     const bytes = encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 100_000 })))
@@ -56,7 +56,7 @@ function damaged(bytes: Uint8Array, mutations: readonly Mutation[]): Uint8Array 
   return Uint8Array.from(mutateUnits([...bytes], mutations, (drawn) => drawn & 255))
 }
 
-/** What is wrong with how a damaged message is read. */
+/** Reads a damaged message, and lists how the readers have misbehaved. */
 export function checkMessage(bytes: Uint8Array): string[] {
   return [
     ...refused('reading', ValueError, () => {
@@ -71,10 +71,10 @@ export function checkMessage(bytes: Uint8Array): string[] {
   ]
 }
 
-/** What is wrong with how a damaged interpreter is rewritten. */
+/** Rewrites a damaged binary, and lists how the rewriter has misbehaved. */
 export function checkBinary(binary: Uint8Array, mutations: readonly Mutation[]): string[] {
-  // Bytes are only replaced: taking some out would spoil every section behind them, and the first
-  // would refuse it all.
+  // Bytes are only replaced: removing some would shift all later sections, and the rewriter would
+  // refuse the binary at once.
   const bytes = binary.slice()
   for (const { at, kind, with: drawn } of mutations) {
     const place = Math.floor(at * bytes.length)

@@ -14,7 +14,7 @@ export interface Failure {
   readonly problems: readonly string[]
   /** The shrunk module, where there is one. */
   readonly code?: string
-  /** What to draw again with. */
+  /** The seed that reproduces the case. */
   readonly seed: number
 }
 
@@ -27,8 +27,8 @@ export interface Progress {
 }
 
 /**
- * A kind of case: draws one and tells what is wrong. A case shows itself as source where it has
- * one.
+ * A kind of fuzzed case: how to generate one, how to check it, and how to show it as source code,
+ * if it has any.
  */
 interface Kind {
   readonly name: string
@@ -100,8 +100,8 @@ async function kindsOf(invariants: Invariants): Promise<Kind[]> {
   const sources = attacks.flatMap(({ attack }) =>
     Object.values(attack.cases).flatMap((steps) => stepsOf(steps).map(({ code }) => code))
   )
-  // Long ones spend their time in the same place; short ones are read by the parser from end to
-  // end.
+  // Only short sources are mutated. The parser reads those from end to end, whereas long ones spend
+  // their time in one place.
   const short = sources.filter(({ length }) => length < 2000)
   const anySource = fc.oneof(fc.constantFrom(...short), anyModule)
   const binary = new Uint8Array(await readInterpreter())

@@ -9,7 +9,7 @@ import { type LocalSandbox, localSandbox } from '../attacks/local.ts'
 import { departures } from '../stored.ts'
 import { comparable, event } from '../support.ts'
 
-/** Small enough that what is drawn often ends there, and in the middle of things. */
+/** Limits so low that generated modules often exceed them, at arbitrary points. */
 const SMALL: Partial<Limits> = {
   instructions: 700,
   steps: 30_000,
@@ -25,12 +25,12 @@ const RAISED: Partial<Limits> = Object.fromEntries(
   ])
 )
 
-/** Never to be seen, whatever an object does. */
+/** The errors that no object may be able to cause. */
 const FAILURES = ['SANDBOX_FAULT', 'WALL_CLOCK_EXCEEDED', 'BUSY', 'CLOSED']
 
 /**
- * Milliseconds in the worker that the derivations of the limits promise, and what fails on a
- * machine with other work.
+ * The limits are derived so that an invocation takes at most BAR_MS. Only ten times that counts as
+ * a failure, because the machine may be busy.
  */
 export const BAR_MS = 50
 const FAILING_MS = 10 * BAR_MS
@@ -79,14 +79,14 @@ export class Invariants {
         if (comparable(raised) !== comparable(outcome))
           problems.push(differs('raised limits', outcome, raised))
       }
-      // What a module cannot be loaded for one event, it cannot for another.
+      // A module that fails to load does so for every event.
       if (codeOf(outcome) === 'CODE_INVALID') break
     }
     problems.push(...(await this.#examiner.disturbed(last)))
     return problems
   }
 
-  // What is said to be repeatable comes to the same at another time and with another seed.
+  // An outcome that is `repeatable` must be the same at another time and with another seed.
   async #repeatable(invocation: Invocation, outcome: Outcome, problems: string[]): Promise<void> {
     if (!outcome.ok || outcome.repeatable !== true) return
     const { time } = invocation.event
@@ -96,7 +96,8 @@ export class Invariants {
       problems.push(differs('another time', outcome, again))
   }
 
-  // Cold, warm, with its state kept, and in a machine that keeps nothing.
+  // Runs the invocation four times, and compares the outcomes: three times in the machine that
+  // caches images of code and state, and once in the machine that caches nothing.
   async #same(invocation: Invocation, problems: string[]): Promise<Outcome> {
     const first = await this.#run(this.#examiner.local, invocation, problems)
     const others = [this.#cold, this.#examiner.local, this.#examiner.local]
@@ -111,8 +112,8 @@ export class Invariants {
     return first
   }
 
-  // The lesser of the two runs that loaded the code: whatever else the machine does only ever adds
-  // time.
+  // `ms` is the faster of the two runs that have loaded the code, because other processes can only
+  // add time.
   #time(ms: number, code: string, problems: string[]): void {
     if (ms > this.slowest.ms) Object.assign(this.slowest, { ms, code })
     if (ms > FAILING_MS) problems.push(`took ${ms} ms`)
@@ -142,8 +143,8 @@ const EVENTS: Omit<Invocation, 'code'>[] = [
   { event: event('merge', { siblings: [{ a: 1 }, { b: 2 }] }) }
 ]
 
-// Only what did not end at a limit must be the same when limits are raised; and not what asks for
-// the limits itself.
+// Whether the outcome must be the same under higher limits. It need not be if it has exceeded a
+// limit, or if the code calls `comet.remaining`.
 function mayBeRaised(outcome: Outcome, code: string): boolean {
   if (code.includes('remaining')) return false
   if (outcome.ok) return true

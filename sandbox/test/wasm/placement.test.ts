@@ -146,7 +146,7 @@ describe('entries', () => {
     // Each calls the next first of all, then itself.
     const found = probes(`call ${B} call ${A}`, `call ${C} call ${B}`, `call ${A} call ${C}`)
     assert.equal(found.flat().length, 1)
-    // Two circles through one function, which is not the one with the probe.
+    // Two cycles of calls through one function, which is not the one with the probe.
     const two = probes(`call ${B} call ${C}`, `call ${A}`, `call ${A}`)
     assert.ok(two.flat().length >= 1)
   })

@@ -41,7 +41,9 @@ interface Graph {
    */
   readonly next: readonly (readonly number[])[]
   readonly probes: ReadonlySet<number>
-  /** Direct calls, and -1 for what may call anything. */
+  /**
+   * The callee of each call, by its instruction. ANYTHING stands for an indirect call or an import.
+   */
   readonly calls: ReadonlyMap<number, number>
 }
 
@@ -92,8 +94,8 @@ function matching(code: Code, body: FunctionCode) {
   return { ends, elses }
 }
 
-// Functions that no way leaves without a probe. It starts from none and only adds, so no circle
-// supports itself.
+// The functions in which every path to the exit passes a probe. The set starts empty and only
+// grows, so recursive functions cannot count as certain merely by calling each other.
 function certainFunctions(graphs: readonly Graph[]): Set<number> {
   const certain = new Set<number>()
   for (let before = -1; before < certain.size;) {
@@ -123,7 +125,7 @@ function reachable(graph: Graph, certain: ReadonlySet<number>): Set<number> {
   return seen
 }
 
-// Functions, each behind all that it may call before its first probe.
+// Sorts the functions so that each follows all that it may call before its first probe.
 function callOrder(graphs: readonly Graph[], certain: ReadonlySet<number>): number[] {
   const all = graphs.map(({ body }) => body.index)
   const calls = new Map<number, number[]>([[ANYTHING, all]])
@@ -144,13 +146,13 @@ function callOrder(graphs: readonly Graph[], certain: ReadonlySet<number>): numb
 }
 
 interface Cost {
-  /** Instructions on the longest way that starts at the entry and meets no probe. */
+  /** Instructions on the longest path that starts at the entry and meets no probe. */
   readonly start: number
-  /** The same of those that reach the exit. */
+  /** The same for the paths that reach the exit. */
   readonly through: number
 }
 
-// The longest ways without a probe from the function's entry, or from anywhere in it.
+// The longest paths without a probe from the function's entry, or from anywhere in it.
 function longestWays(
   { body, next, probes, calls }: Graph,
   certain: ReadonlySet<number>,
@@ -178,7 +180,7 @@ function longestWays(
   return { start, through: Math.max(0, longest.at(-1)!) }
 }
 
-// Depth first: every node behind all that it leads to. Throws when there is a circle.
+// A topological sort, in which each node follows all that it leads to. Throws if there is a cycle.
 function inOrder(
   nodes: readonly number[],
   next: (node: number) => readonly number[],

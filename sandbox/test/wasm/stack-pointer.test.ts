@@ -8,7 +8,9 @@ import { runUnsliced } from '../../src/wasm/slices.ts'
 import { deepeningWrites } from '../../src/wasm/stack-pointer.ts'
 import { assemble, FIRST } from './assembler.ts'
 
-/** Of a function's writes to the stack pointer, in order: is it taken for a deeper one? */
+/**
+ * For each of a function's writes to the stack pointer: whether it counts as deepening the stack.
+ */
 function deepening(text: string): boolean[] {
   const code = runUnsliced(decode(readModule(assemble([{ code: text, parameters: 1, locals: 2 }]))))
   const body = code.functions[FIRST - 1]!
