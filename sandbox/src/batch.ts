@@ -191,8 +191,8 @@ export class BatchRun implements PlannedJob {
       if (reply.ok && reply.decision === 'wait')
         this.#waits(reply, { ...request, chain: first.chain }, workerId, isInStep)
       else if (isInStep && !this.#isOver) {
-        const stands = this.#take(reply, request, first)
-        isInStep = stands || !reply.ok || !reply.stateChanged
+        const isAccepted = this.#take(reply, request, first)
+        isInStep = isAccepted || !reply.ok || !reply.stateChanged
       }
     }
     // The message points into the reply's buffer, which is reused, so it is copied.

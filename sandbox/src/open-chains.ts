@@ -5,7 +5,7 @@ import type { Call } from './contract.ts'
 
 interface Open<T> {
   /** The caller's own data about the handler. */
-  readonly begun: T
+  readonly handler: T
   /** The ids of pending calls. */
   readonly outstanding: Set<number>
   readonly expiry: NodeJS.Timeout
@@ -14,13 +14,13 @@ interface Open<T> {
 export class OpenChains<T> {
   readonly #chains = new Map<string, Open<T>>()
   readonly #max: number
-  readonly #expired: (begun: T) => void
+  readonly #expired: (handler: T) => void
 
   /**
    * @param max milliseconds until a chain expires
    * @param expired called for each expired chain
    */
-  constructor(max: number, expired: (begun: T) => void) {
+  constructor(max: number, expired: (handler: T) => void) {
     this.#max = max
     this.#expired = expired
   }
@@ -34,11 +34,11 @@ export class OpenChains<T> {
    * Adds to a chain's pending calls. The first call registers the chain, and starts its expiry
    * timer.
    */
-  waits(name: string, begun: T, calls: readonly Call[]): void {
+  waits(name: string, handler: T, calls: readonly Call[]): void {
     let open = this.#chains.get(name)
     if (open === undefined) {
       const expiry = setTimeout(() => this.#expired(this.end(name)!), this.#max).unref()
-      open = { begun, outstanding: new Set(), expiry }
+      open = { handler, outstanding: new Set(), expiry }
       this.#chains.set(name, open)
     }
     for (const { id } of calls) open.outstanding.add(id)
@@ -49,7 +49,7 @@ export class OpenChains<T> {
     const open = this.#chains.get(name)
     this.#chains.delete(name)
     clearTimeout(open?.expiry)
-    return open?.begun
+    return open?.handler
   }
 
   clear(): void {

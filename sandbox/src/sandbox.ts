@@ -151,8 +151,8 @@ class MeteredSandbox implements Sandbox, BatchParts {
   readonly #limits: LimitSets
   readonly #hashes = new Hashes()
   readonly #caches = new Caches()
-  readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (begun) =>
-    this.giveUp(begun)
+  readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (handler) =>
+    this.giveUp(handler)
   )
   attempts: Attempts | undefined
 
@@ -199,36 +199,36 @@ class MeteredSandbox implements Sandbox, BatchParts {
     return new Promise((resolve, reject) => {
       const open = this.#chains.get(name)
       if (open === undefined) return resolve(chainLost())
-      const { begun, outstanding } = open
-      const { inline } = begun
-      const frame = checkedResults(results, outstanding, begun.request.limits)
+      const { handler, outstanding } = open
+      const { inline } = handler
+      const frame = checkedResults(results, outstanding, handler.request.limits)
       for (const { id } of results) outstanding.delete(id)
-      const request: MachineRequest = { ...begun.request, type: 'resume', frame }
+      const request: MachineRequest = { ...handler.request, type: 'resume', frame }
       const answer = (reply: MachineReply) => {
         // The work of the whole handler decides which thread runs the object's next event.
         if (inline !== undefined && !isWaiting(reply))
           this.attempts?.measured(inline.object, workOf(reply.usage, frame.length))
         try {
-          resolve(this.#outcome(reply, begun))
+          resolve(this.#outcome(reply, handler))
         } catch (error) {
           reject(error)
         }
       }
-      if (inline === undefined || begun.workerId !== undefined)
-        return this.executor.run(request, begun.fairness, answer, begun.workerId)
+      if (inline === undefined || handler.workerId !== undefined)
+        return this.executor.run(request, handler.fairness, answer, handler.workerId)
       inline.results.push(frame.slice())
       const reply = this.attempts?.resume(request, inline.object)
-      if (reply === undefined) this.#repeatOnWorker(begun, answer)
+      if (reply === undefined) this.#repeatOnWorker(handler, answer)
       else answer(reply)
     })
   }
 
   // Replays a handler that has outgrown the caller's thread. A run depends only on its request and
   // its calls' results, so the worker reaches the same point.
-  #repeatOnWorker(begun: SuspendedHandler, answer: (reply: MachineReply) => void): void {
-    const { request, fairness, inline } = begun
+  #repeatOnWorker(handler: SuspendedHandler, answer: (reply: MachineReply) => void): void {
+    const { request, fairness, inline } = handler
     const next = (reply: MachineReply, workerId?: WorkerId): void => {
-      begun.workerId = workerId
+      handler.workerId = workerId
       const frame = inline?.results.shift()
       if (frame === undefined || !isWaiting(reply)) answer(reply)
       else this.executor.run({ ...request, type: 'resume', frame }, fairness, next, workerId)
@@ -285,10 +285,10 @@ class MeteredSandbox implements Sandbox, BatchParts {
 
   // Converts a reply into an outcome. Most handlers finish without being suspended, and are never
   // registered as open chains.
-  #outcome(reply: MachineReply, begun: SuspendedHandler): Outcome {
-    if (reply.ok && reply.decision === 'wait') return this.suspend(reply, begun)
-    this.#chains.end(String(begun.request.chain))
-    return outcomeOf(reply, begun.invocation, begun.request)
+  #outcome(reply: MachineReply, handler: SuspendedHandler): Outcome {
+    if (reply.ok && reply.decision === 'wait') return this.suspend(reply, handler)
+    this.#chains.end(String(handler.request.chain))
+    return outcomeOf(reply, handler.invocation, handler.request)
   }
 }
 

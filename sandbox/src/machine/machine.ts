@@ -65,7 +65,7 @@ import {
 import { isRepeatable, Preparation } from './preparation.ts'
 import type { Program } from './program.ts'
 import { Programs } from './programs.ts'
-import { type Part, partOf, requests, results } from './results.ts'
+import { type DraftReply, draftReply, requests, results } from './results.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
 import { firstDiscarded, NO_SUSPECTS } from './variables.ts'
@@ -161,10 +161,10 @@ export class Machine {
     let reply: MachineReply
     try {
       const program = chain?.running.program ?? this.#programs.get(event)
-      const part = chain
+      const draft = chain
         ? this.#resume(chain, request.frame, meter)
         : this.#event(program, event, meter)
-      reply = this.#ended(program, part, meter, started)
+      reply = this.#ended(program, draft, meter, started)
     } catch (stopped) {
       reply = this.#stopped(stopped, handlerName(event.type), meter, started)
     }
@@ -214,10 +214,10 @@ export class Machine {
     let reply: MachineReply | undefined
     try {
       program = chain?.running.program ?? this.#programs.get(short)
-      const part = chain
+      const draft = chain
         ? this.#resume(chain, short.frame, meter)
         : this.#event(program, short, meter)
-      reply = this.#ended(program, part, meter, started)
+      reply = this.#ended(program, draft, meter, started)
     } catch (stopped) {
       if (!(stopped instanceof InvocationFailure || isCausedByProgram(stopped))) throw stopped
       if (stopped instanceof InvocationFailure && OWN_ERRORS.has(stopped.error.code))
@@ -230,13 +230,18 @@ export class Machine {
   }
 
   /** Completes the reply for a handler that has finished or is suspended. */
-  #ended({ handlers }: Program, part: Part, meter: InvocationMeter, started: number): MachineReply {
+  #ended(
+    { handlers }: Program,
+    draft: DraftReply,
+    meter: InvocationMeter,
+    started: number
+  ): MachineReply {
     // `ended` lets the next restore copy only the dirty blocks. A machine with a keeper must not
     // call it, because the keeper clears the record of these blocks.
     if (this.#keeper === undefined) this.#images.ended()
-    part.handlers = handlers
-    part.usage = meter.usage(started)
-    return part
+    draft.handlers = handlers
+    draft.usage = meter.usage(started)
+    return draft
   }
 
   /**
@@ -265,7 +270,7 @@ export class Machine {
   }
 
   /** Prepares the heap for an event, and runs its handler until it finishes or is suspended. */
-  #event(program: Program, request: EventRequest, meter: InvocationMeter): Part {
+  #event(program: Program, request: EventRequest, meter: InvocationMeter): DraftReply {
     const { type, frame } = request
     if (type === 'load') meter.loaded(program.used)
     const eventAt = endOfMessage(frame, 0)
@@ -298,7 +303,7 @@ export class Machine {
       suspects: NO_SUSPECTS,
       journal: new Journal()
     }
-    this.#arm(running, meter)
+    this.#connectHost(running, meter)
     this.#instance.host.asked = 0
     meter.beginHandler()
     running.result = call(this.#interpreter, method, [ready.first, ready.second], ready.self)
@@ -306,12 +311,12 @@ export class Machine {
   }
 
   // Resumes a suspended handler by settling the promises of the answered calls.
-  #resume({ running, image }: Chain, frame: Uint8Array, meter: InvocationMeter): Part {
+  #resume({ running, image }: Chain, frame: Uint8Array, meter: InvocationMeter): DraftReply {
     const interpreter = this.#interpreter
     const { first, second: results } = splitMessages(frame)
     const ids = new ValueReader(first).next('the ids') as readonly number[]
     this.#images.restore(image)
-    this.#arm(running, meter)
+    this.#connectHost(running, meter)
     meter.moduleBytes = running.program.used.memory
     this.#instance.host.asked = running.asked
     meter.beginInput(running.program.image.memory, results)
@@ -331,7 +336,7 @@ export class Machine {
 
   // Runs all pending jobs, then finishes or suspends the handler. It finishes only when it has
   // returned and all its host calls are answered, so nothing that it started outlives its outcome.
-  #advance(running: Running, meter: InvocationMeter): Part {
+  #advance(running: Running, meter: InvocationMeter): DraftReply {
     const interpreter = this.#interpreter
     const { request, self, words } = running
     const { type } = request
@@ -361,18 +366,18 @@ export class Machine {
     const repeatable =
       asked === 0 && !request.cache && !rows?.isUsed && isRepeatable(interpreter, request.seed)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
-    const part = results(interpreter, meter, verdict, running, untouched)
+    const draft = results(interpreter, meter, verdict, running, untouched)
     const isAsLoaded = this.#checkVariables(running, verdict.state)
-    part.repeatable = repeatable
-    part.hasReadClock = hasReadClock
-    part.rows = rows?.last
-    if (part.stateChanged && request.isStored) this.#states.replaced()
+    draft.repeatable = repeatable
+    draft.hasReadClock = hasReadClock
+    draft.rows = rows?.last
+    if (draft.stateChanged && request.isStored) this.#states.replaced()
     // A heap with a changed default value is dropped, because later events must find that value as
     // it was loaded.
     if (request.cache && !isAsLoaded) this.#cache = {}
     else if (request.cache) this.#keepHeap(running.program, request.cache)
-    if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
-    return part
+    if (draft.stateChanged || draft.localChanged) this.#checkReadable(running, draft, meter)
+    return draft
   }
 
   /**
@@ -415,15 +420,15 @@ export class Machine {
   // was expensive.
   #checkReadable(
     { program, request, object, event }: Running,
-    part: Part,
+    draft: DraftReply,
     meter: InvocationMeter
   ): void {
     const built = meter.loading + meter.handlerSteps
     if (built <= INPUT.steps / 4) return
-    const { first, second } = splitMessages(part.frame!)
+    const { first, second } = splitMessages(draft.frame!)
     const changed = [
-      ...(part.stateChanged ? [{ before: object, after: first }] : []),
-      ...(part.localChanged ? [{ before: event, after: splitMessages(second).first }] : [])
+      ...(draft.stateChanged ? [{ before: object, after: first }] : []),
+      ...(draft.localChanged ? [{ before: event, after: splitMessages(second).first }] : [])
     ]
     // The budget that a later event has for decoding. The test allows only a share of it, which
     // leaves a margin.
@@ -431,7 +436,7 @@ export class Machine {
     for (const { before, after: written } of changed) {
       if (built <= allowedFor(written) / 4) continue
       // A state that was translated to CBOR already has the form in which a later event gets it.
-      const after = written === first && part.stored !== undefined ? written : asInput(written)
+      const after = written === first && draft.stored !== undefined ? written : asInput(written)
       if (after === undefined) continue
       const { meters } = this.#instance
       this.#images.restore(program.image)
@@ -451,7 +456,7 @@ export class Machine {
   }
 
   /** Stores the handler as a chain, and returns its new host calls. */
-  #suspend(running: Running, asked: number, meter: InvocationMeter): Part {
+  #suspend(running: Running, asked: number, meter: InvocationMeter): DraftReply {
     const { program, request, object, event, coordinates } = running
     if (this.#instance.host.attempted && !this.#mayWait) throw new AttemptEnded()
     // A handler on a kept heap cannot be suspended. On CHAIN_LOST, ../cache/caches.ts runs the
@@ -477,11 +482,11 @@ export class Machine {
       image: this.#images.capture(program.image),
       used: meter.used
     })
-    return partOf('wait', frame, false)
+    return draftReply('wait', frame, false)
   }
 
   // Sets the time, the coordinates and the rows that the handler can ask for, and its journal.
-  #arm(running: Running, meter: InvocationMeter): void {
+  #connectHost(running: Running, meter: InvocationMeter): void {
     const { type, time, coordinates, limits } = running.request
     const { host } = this.#instance
     this.#journal = running.journal
@@ -573,13 +578,13 @@ function methodFor({ methods }: Program, type: EventType): Pointer | undefined {
 }
 
 /** The reply for an event whose handler the object lacks. */
-function withoutHandler(type: EventType, object: Uint8Array, event: Uint8Array): Part {
+function withoutHandler(type: EventType, object: Uint8Array, event: Uint8Array): DraftReply {
   const output = CREATING_EVENTS.has(type)
     ? joinMessages(stateIn(object), emptyOutput(event), NO_BYTES)
     : undefined
-  const part = partOf(EVENTS[type].otherwise, output, output !== undefined)
-  part.repeatable = true
-  return part
+  const draft = draftReply(EVENTS[type].otherwise, output, output !== undefined)
+  draft.repeatable = true
+  return draft
 }
 
 /** The output of a handler that does nothing: `local` unchanged, no reply, no actions. */

@@ -11,7 +11,7 @@
 // (../cache/keeper.ts), so it is never restored from an image.
 import { HEAPS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
-import { mayHaveMarks } from '../values/outline.ts'
+import { mayHavePrivateNames } from '../values/outline.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
@@ -85,7 +85,7 @@ export class Preparation {
       self = call(
         interpreter,
         bootstrap.receive,
-        mayHaveMarks(object) ? [received] : [received, interpreter.falseValue]
+        mayHavePrivateNames(object) ? [received] : [received, interpreter.falseValue]
       )
       this.#images.clearStack()
       if (deservesImage && instance.meters.memory.value - bytesBefore <= HEAPS.imaged)

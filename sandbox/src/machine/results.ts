@@ -16,7 +16,13 @@ import { areSameRuns } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
-import { bodyStart, endOfNames, mayHaveMarks, type Outline, outline } from '../values/outline.ts'
+import {
+  bodyStart,
+  endOfNames,
+  mayHavePrivateNames,
+  type Outline,
+  outline
+} from '../values/outline.ts'
 import { SizeError, sameValue } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
@@ -48,21 +54,21 @@ export function results(
   { decision, state, reply }: HandlerResult,
   running: Running,
   untouched: boolean
-): Part {
+): DraftReply {
   const { bootstrap } = interpreter
   const { object, event, journal } = running
   const refused = decision === 'refuse'
   const writer = new Writer(interpreter, meter, running)
   const changed =
     refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, [state]), object)
-  if (changed.length > 0 && mayHaveMarks(changed))
+  if (changed.length > 0 && mayHavePrivateNames(changed))
     wrapped(interpreter, meter, [state, interpreter.falseValue])
   const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
   const frame = joinMessages(changed, rest.bytes, journal.takeCopies('actions'))
-  const part = partOf(decision, frame, changed.length > 0)
-  part.stored = writer.stored
-  part.localChanged = !refused && !hasSameFirstItem(event, rest)
-  return part
+  const draft = draftReply(decision, frame, changed.length > 0)
+  draft.stored = writer.stored
+  draft.localChanged = !refused && !hasSameFirstItem(event, rest)
+  return draft
 }
 
 /**
@@ -85,13 +91,13 @@ function wrapped(
  * The unfinished reply for a handler that has finished or is suspended. machine.ts fills in the
  * other fields, such as `usage`.
  */
-export type Part = Mutable<MachineReply & { ok: true }>
+export type DraftReply = Mutable<MachineReply & { ok: true }>
 
-export function partOf(
-  decision: Part['decision'],
+export function draftReply(
+  decision: DraftReply['decision'],
   frame: Uint8Array | undefined,
   stateChanged: boolean
-): Part {
+): DraftReply {
   return {
     ok: true,
     decision,

@@ -48,7 +48,7 @@ export function bodyStart(bytes: Uint8Array): number {
 }
 
 /** False if no property name of a message contains `#`, which marks a private field. */
-export function mayHaveMarks(bytes: Uint8Array): boolean {
+export function mayHavePrivateNames(bytes: Uint8Array): boolean {
   return bytes.lastIndexOf(0x23, bodyStart(bytes)) >= 0
 }
 
