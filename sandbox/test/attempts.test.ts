@@ -218,6 +218,6 @@ describe('attempts: codes that take too much', () => {
 
 /**
  * What the token bucket is charged for loading and attempting an endless loop: all steps but the
- * free ones, and the steps for reading an empty input.
+ * free ones. The few steps for reading the input are left out.
  */
 const COSTLY = ATTEMPT.limits.loadSteps + ATTEMPT.limits.steps - ATTEMPT.freeSteps

@@ -27,8 +27,8 @@ export interface Progress {
 }
 
 /**
- * A kind of fuzzed case: how to generate one, how to check it, and how to show it as source code,
- * if it has any.
+ * A kind of fuzzed case. Each case that `cases` generates can check itself, and has its source code
+ * if it is a module.
  */
 interface Kind {
   readonly name: string
