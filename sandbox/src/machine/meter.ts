@@ -19,7 +19,7 @@
 //
 // An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh
 // limits (`#room`). A turn is the part of the workflow's function that runs in response to one
-// entry. In workflows that releases 0.4.0 to 0.9.0 bundled for the rules of 0.4
+// entry. In stored workflows of revision 2 of the rules
 // (../old-data/marked-limits.ts), a long turn may pause and continue in the next event.
 import { steadyMs } from '@halley/clock'
 import {

@@ -1,7 +1,7 @@
 // `EventTarget`, `Event` and `AbortController`. There is no tree for an event to travel through.
 // Once all listeners have run, the first exception among them goes to the code that dispatched the
 // event, so that it fails the call instead of being lost. A workflow is no transaction, so its
-// engine reports exceptions instead, as the standard says. Bundles from before release 0.6.0 lack
+// engine reports exceptions instead, as the standard says. Older stored bundles lack
 // `followsDom` (dom.js). In those, the first exception ends the dispatch, and later listeners do
 // not run.
 import { failure, followsDom, share } from '../host.js'

@@ -117,8 +117,8 @@ const abortSignal = ({ value, index, isMuted }) => {
 }
 
 /**
- * Like `abortSignal`, for a bundle from before release 0.6.0, which lacks `followsDom`. There, only
- * a read of the signal's own `aborted` counts, even in a listener.
+ * Like `abortSignal`, for an older stored bundle, which lacks `followsDom` (../web/dom.js). There,
+ * only a read of the signal's own `aborted` counts, even in a listener.
  * @param {Entry<Cancel>} entry
  */
 const abortEarlierSignal = ({ value }) => {
