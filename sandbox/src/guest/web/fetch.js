@@ -62,8 +62,7 @@ const optionsOf = async (request) => {
 /**
  * The stream of a response's body. Bytes that have arrived are read before a later error, however
  * late code begins to read.
- * void} stop => @param {() => void} stop aborts the request, when code cancels the stream => void}
- * stop
+ * @param {() => void} stop aborts the request, when code cancels the stream
  */
 const streamOf = (stop) => {
   /** @type {Part[]} */
