@@ -1,3 +1,4 @@
+// Tests `Counts`, the table of counters of a package.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Counts } from '../src/counts.ts'

@@ -10,7 +10,7 @@ interface Armed {
   readonly item: number
 }
 
-/** Armed first, due first: the sort is stable. */
+/** Of two equal deadlines, the one that was set first is due first, because the sort is stable. */
 function sorted(armed: readonly Armed[]): Armed[] {
   return armed.toSorted((a, b) => a.at - b.at)
 }

@@ -1,4 +1,5 @@
-// The map sorts its keys only now and then. Scans must not show when.
+// Tests `SortedMap`. It sorts its keys only now and then, which must not affect the result of a
+// scan.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SortedMap } from '../src/collections/sorted-map.ts'

@@ -1,3 +1,4 @@
+// Tests the token bucket: bursts, rates, overdrafts, and a clock that is set back.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,3 +1,4 @@
+// Tests retries, bounded parallel loops, and waits that a signal ends.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'

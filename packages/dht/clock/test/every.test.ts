@@ -1,4 +1,4 @@
-// What is done at regular times shares its moments.
+// Tests that the periodic timers of a process are aligned, so that they fire together.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'

@@ -1,3 +1,4 @@
+// Tests the estimate of how long connections have waited in the kernel's queue.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as endOfRound } from 'node:timers/promises'

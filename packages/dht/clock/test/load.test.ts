@@ -1,3 +1,4 @@
+// Tests how the load meter measures stalls, pauses and the waits in queues.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { steadyMs } from '../src/clocks.ts'

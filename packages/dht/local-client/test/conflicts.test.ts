@@ -1,4 +1,4 @@
-// The results that the client makes of replies that conflict.
+// Tests the results and errors that a program gets if the replies of an object's versions conflict.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, type GetResponse, NO_USAGE, type Reply, type Value } from '@halley/model'

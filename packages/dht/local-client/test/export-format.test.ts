@@ -1,4 +1,4 @@
-// What an export has of the tagged fields of a version.
+// Tests which tagged fields of a version an export contains.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { applyEdits, DEFAULT_QUORUM, EMPTY_RECORD, encodeValue, sha256 } from '@halley/model'

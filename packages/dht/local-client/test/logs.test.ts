@@ -1,4 +1,4 @@
-// What is kept of what handlers say, and what goes when it is too much.
+// Tests which log lines of handlers a node keeps, and which it drops when there are too many.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Finished } from '@halley/sandbox'

@@ -1,3 +1,4 @@
+// Tests how a node judges its own wall clock by its peers' clocks.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { PeerClocks } from '../src/peers/clocks.ts'

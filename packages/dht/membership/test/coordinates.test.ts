@@ -10,7 +10,7 @@ import { Coordinates } from '../src/peers/coordinates.ts'
 interface Place {
   readonly x: number
   readonly y: number
-  /** The node's own line. */
+  /** The delay of the node's own access link. */
   readonly lineMs: number
 }
 

@@ -1,3 +1,4 @@
+// Tests Kademlia's XOR distance.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { compareDistance, sharedPrefixBits } from '../src/overlay/distance.ts'

@@ -16,7 +16,7 @@ function town(
   return { town: made, ids }
 }
 
-/** How many rounds pass until everybody knows the same: 40 at most. */
+/** How many rounds pass until all nodes have the same records: 40 at most. */
 function rounds(made: Town): number {
   for (let round = 0; round < 40; round++) {
     if (made.agrees) return round
@@ -37,8 +37,8 @@ describe('gossip: spreading', () => {
       made.start('newcomer', { seeds: ['n3'] })
       return rounds(made)
     })
-    // log2(10) = 3.3, log2(100) = 6.6; news makes whoever hears it tell on at once, so that is far
-    // above what is needed.
+    // log2(10) = 3.3, log2(100) = 6.6; a node passes news on at once, so that is far above what is
+    // needed.
     assert.ok((taken[0] as number) <= 4 && (taken[1] as number) <= 7, `${taken} rounds`)
   })
 

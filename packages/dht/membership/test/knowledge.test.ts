@@ -41,7 +41,7 @@ describe('roster', () => {
     roster.reached('b', AT, 0)
     roster.lost('b', 100)
     assert.deepEqual(new Set(roster.nearest(nodePosition('x'), 2)), new Set(['self', 'b']))
-    // A lost connection starts no clock, a failed dial does.
+    // The time until a node is forgotten counts from a failed dial, not from a lost connection.
     assert.equal(roster.dialFailed('b', 5_000), false)
     assert.equal(roster.dialFailed('b', 5_999), false)
     assert.equal(roster.dialFailed('b', 6_000), true)

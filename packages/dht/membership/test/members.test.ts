@@ -1,3 +1,4 @@
+// Tests how the records of a ring's members are merged, and how digests find their differences.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { compareMembers, MEMBERS, type Member } from '@halley/model'

@@ -1,5 +1,5 @@
-// The life of one node in the ring: joining, restarting, leaving, being removed, and what its disk
-// has to do with it.
+// Tests one node's membership of the ring: joining, restarting, leaving and being removed, and what
+// it has to store at each step.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeId } from '@halley/model'

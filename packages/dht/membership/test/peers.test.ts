@@ -1,4 +1,5 @@
-// Liveness and round trips use the same pings.
+// Tests `Peers`, in which the failure detector and the measuring of round trips share the same
+// pings.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { TIMED_PING } from '@halley/model'

@@ -1,3 +1,4 @@
+// Tests when a node is outvoted on N, R and W, with tables of votes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { type QuorumSettings, QuorumVote } from '../src/peers/quorum-vote.ts'

@@ -1,3 +1,4 @@
+// Tests the ring: preference lists, what moves when members change, ranges, and balance.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type NodeId, REPLICAS, sha256 } from '@halley/model'

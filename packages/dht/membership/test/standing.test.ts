@@ -1,5 +1,5 @@
-// The rules of standing, as the node S sees them. Nodes are letters, and those in lower case were
-// empty when S met them. N is 3, and W is 2.
+// Tests the roles and ages of nodes (../src/overlay/standing.ts), as the node S sees them. Nodes
+// are letters, and those in lower case were empty when S met them. N is 3, and W is 2.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -1,5 +1,5 @@
-// Members in a few words, and nodes that gossip in memory: real cores, exact delivery, no clock but
-// an argument.
+// Helpers for the tests of the ring: a short notation for members, and nodes that gossip in memory.
+// The nodes run the real cores, and the time is an argument.
 import { createPrng } from '@halley/basics'
 import type { Member, Message, NodeId, Membership as Stored } from '@halley/model'
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '../src/options.ts'

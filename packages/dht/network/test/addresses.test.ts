@@ -1,3 +1,4 @@
+// Tests the parsing of multiaddrs, and which addresses from peers are usable.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLoopback, isPrivate } from '@libp2p/utils'

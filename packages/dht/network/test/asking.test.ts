@@ -1,5 +1,5 @@
-// Whom a node asks by datagram, whom it tests, and what it makes of an answer. The parts are real,
-// but for the host and the exchange of packets.
+// Tests which peers a node asks by datagram, whose UDP ports it tests, and what it does with an
+// answer. All parts are real, except the libp2p host and the exchange of packets.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { Roster, targetOf } from '@halley/membership'

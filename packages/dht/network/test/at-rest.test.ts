@@ -1,4 +1,4 @@
-// What the network does not do while nothing happens, and what wakes it.
+// Tests which work the network avoids while it is idle, and which events wake it.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'

@@ -1,4 +1,4 @@
-// Nodes of several clusters that meet on loopback, and strangers at the door.
+// Tests which peers a node admits, with nodes of several clusters and other peers on loopback.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

@@ -12,14 +12,17 @@ export interface Limits {
   readonly maxQueuedBytes?: number
 }
 
-/** How a twin makes nodes. All nodes of one world know each other, by way of the first. */
+/**
+ * How an implementation makes nodes. All nodes of one world know each other, by way of the first.
+ */
 export interface World {
   start(recorder: Recorder, limits?: Limits): Promise<Network>
   /**
-   * A node outside this process, or as good as: it sends every frame back, and dies without a word.
+   * A node in another process, or one that behaves like it. It sends every frame back, and can be
+   * killed without warning its peers.
    */
   startEcho(): Promise<{ readonly id: NodeId; kill(): void }>
-  /** A well-formed id at which nobody is. */
+  /** A well-formed id that no node has. */
   readonly nobody: NodeId
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-// Who belongs to one cluster, by what two nodes say when they meet.
+// Tests the rule that decides from two greetings whether their nodes belong to one cluster.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -1,3 +1,4 @@
+// Tests how a node's key pair is created, stored and read back.
 import assert from 'node:assert/strict'
 import fs, { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'

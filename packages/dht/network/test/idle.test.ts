@@ -1,4 +1,5 @@
-// What connections cost: how two nodes meet, and when they part.
+// Tests the cost of connections: the handshake of two nodes, and when they close an idle
+// connection.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'

@@ -1,3 +1,4 @@
+// Tests the canonical text of IP addresses, and finding a client's address behind proxies.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { canonicalIp, clientBehind, hopsIn, listedProxies } from '../src/ip.ts'

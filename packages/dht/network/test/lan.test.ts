@@ -1,3 +1,4 @@
+// Tests the list of peers that mDNS has heard in the local network.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PeerInfo } from '@libp2p/interface'

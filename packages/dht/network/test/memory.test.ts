@@ -1,3 +1,4 @@
+// Tests the network in memory (memory.ts): the conformance suite, partitions and kills.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { conformance } from './conformance.ts'

@@ -97,7 +97,7 @@ class MemoryNode implements Network {
   readonly #maxFrameBytes: number
   readonly #maxQueuedBytes: number
   readonly #connected = new Map<NodeId, MemoryNode>()
-  /** The owner has stopped the node: it sends nothing and calls no callback any more. */
+  /** The node was stopped: it sends nothing and calls no callback any more. */
   #stopped = false
   /** Bytes in flight to each peer. */
   readonly #queued = new Map<NodeId, number>()
@@ -169,7 +169,9 @@ class MemoryNode implements Network {
     this.#hub.connect()
   }
 
-  /** Connects the peers that can be reached now, disconnects the others, and tells the owner. */
+  /**
+   * Connects the peers that can be reached now, disconnects the others, and reports that as events.
+   */
   update(): void {
     for (const [id, peer] of this.#connected) {
       if (this.#hub.nodes.get(id) === peer && this.#hub.reach(this, peer)) continue
@@ -190,7 +192,7 @@ class MemoryNode implements Network {
     return true
   }
 
-  /** Calls back later: never during a call of the owner, and not after a stop. */
+  /** Calls back later: never during a call of the node's methods, and not after a stop. */
   #defer(callback: () => void): void {
     setImmediate(() => {
       if (this.alive && !this.#stopped) callback()

@@ -1,3 +1,4 @@
+// Tests the positions of real nodes, and the search for those nearest to a key.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'

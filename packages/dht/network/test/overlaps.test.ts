@@ -1,5 +1,5 @@
-// The steps between two nodes behind NAT that do not wait for each other. Each test withholds an
-// answer, and expects the next step all the same.
+// Tests that the steps of connecting two nodes behind NAT overlap, which saves round trips. Each
+// test withholds an answer, and expects the next step all the same.
 import assert from 'node:assert/strict'
 import { afterEach, describe, it, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-// The callbacks of a network's owner, for tests. It records what it is told, and a test can wait
+// An implementation of `NetworkEvents` for tests. It records what it is told, and a test can wait
 // until a condition holds. The condition is checked at every event, so no test needs a sleep. If
 // the time runs out, the error shows all events so far.
 import type { NetworkError } from '../src/errors.ts'

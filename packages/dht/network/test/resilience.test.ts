@@ -307,7 +307,7 @@ describe('two nodes that meet at the same moment', () => {
           await new Promise((resolve) => setImmediate(resolve))
           sendBoth(`${index}`)
         }
-        // And some when the dust has settled.
+        // And some after the streams have settled.
         await atX.until('most at x', () => atX.frames.length === sent.length)
         await atY.until('most at y', () => atY.frames.length === sent.length)
         for (let index = 150; index < 200; index++) sendBoth(`${index}`)

@@ -1,4 +1,5 @@
-// Rules of Noise, protobuf and libp2p's Kademlia that nodes would work without.
+// Tests rules of the specifications of Noise, protobuf and libp2p's Kademlia. Halley's nodes would
+// work with each other even if they broke these rules.
 import assert from 'node:assert/strict'
 import { hkdfSync } from 'node:crypto'
 import { afterEach, describe, it } from 'node:test'

@@ -1,3 +1,4 @@
+// Tests the timeouts that grow while the node is starved of CPU.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Libp2p nodes on loopback for tests: the first one is everybody's bootstrap.
+// Libp2p nodes on loopback for tests: the first one is the bootstrap node of all others.
 import type { TestContext } from 'node:test'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createIdentity, parsePrivateKey } from '../src/identity.ts'

@@ -1,4 +1,5 @@
-// Linux charges a commit for the whole cached piece of each page that it changes (lmdb/room.ts).
+// Tests that the database file grows page by page. After larger writes, Linux would charge a commit
+// for the whole cached piece around each page that it changes (../src/lmdb/room.ts).
 import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'

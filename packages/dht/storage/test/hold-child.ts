@@ -14,7 +14,8 @@ try {
   console.log(`${error.code}: ${error.message}`)
 }
 
-// More than once, and with a pause: what one collection finds dead is let go of after it.
+// Collects more than once, and with a pause, because dead objects are released only after a
+// collection.
 async function collect(): Promise<void> {
   for (let times = 0; times < 5; times++) {
     globalThis.gc?.()

@@ -24,7 +24,7 @@ import { asKilled, logOf, withLog } from './logs.ts'
 import { ACTOR, onDisk } from './on-disk.ts'
 import { bytes, put, remove, scanned, text, withFolder } from './words.ts'
 
-/** A storage with a log, and its database, which can be put in the way of. */
+/** A storage with a log, and its database, whose methods a test can replace. */
 async function opened(folder: string, hurt: Partial<LmdbEngine> = {}): Promise<Storage> {
   const base = { ...(await openLmdbEngine(join(folder, 'halley.mdb'), 1_000_000)), ...hurt }
   return createStorage(await createLoggedEngine(base, join(folder, 'halley.log')), ACTOR)
@@ -87,7 +87,7 @@ describe('the log under random writes, checkpoints, failures and kills', () => {
 })
 
 /**
- * Commits, great commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared
+ * Commits, large commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared
  * with a model after each.
  */
 async function live(
