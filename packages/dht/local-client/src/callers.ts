@@ -18,13 +18,12 @@ export function callerOf(
 ): Mutable<Caller> {
   // An untyped program may pass `user: false`, which means that there is no user.
   const signs = user !== undefined && (user as unknown) !== false
-  if (
+  const usersGiven =
     Number(signs) +
-      Number(proof !== undefined) +
-      Number(jwt !== undefined) +
-      Number(actAs !== undefined) >
-    1
-  )
+    Number(proof !== undefined) +
+    Number(jwt !== undefined) +
+    Number(actAs !== undefined)
+  if (usersGiven > 1)
     throw invalidRequest(
       'a request has one user: give a user who signs, a proof, a JWT, or a user to act as'
     )

@@ -317,7 +317,7 @@ export class Client {
     const valueBytes = code === undefined ? PLAIN_VALUE_BYTES : this.#limits.stateBytes
     /** Those of N, R and W that the put does not set. An existing object keeps its own for them. */
     const unnamed = (['n', 'r', 'w'] as const).filter((name) => options[name] === undefined)
-    const chosen = unnamed.length < 3
+    const setsQuorum = unnamed.length < 3
     return {
       op: 'put',
       key,
@@ -328,8 +328,8 @@ export class Client {
       ...demandOf(key, ownedBy),
       ...(update === true ? { update } : {}),
       ...conditionsOf(key, conditions),
-      ...(chosen ? { quorum: parseQuorum({ n, r, w }, this.#quorum) } : {}),
-      ...(chosen && unnamed.length > 0 && { unnamed }),
+      ...(setsQuorum ? { quorum: parseQuorum({ n, r, w }, this.#quorum) } : {}),
+      ...(setsQuorum && unnamed.length > 0 && { unnamed }),
       ...(lifetime === undefined ? {} : { expiresAt: this.#node.now() + lifetime })
     }
   }

@@ -1,5 +1,4 @@
-// Tests the cost of connections: the handshake of two nodes, and when they close an idle
-// connection.
+// Tests which connections a node keeps, and when two nodes close an idle one (they "part").
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'

@@ -15,7 +15,7 @@ test('a lost peer is redialled for a limited time, but without a limit while no 
   }
   const redialer = new Redialer(timing, dial, () => isAlone)
   t.after(() => redialer.stop())
-  redialer.redial('peer', false, 0)
+  redialer.redial('peer', 'peer', 0)
   // Each dial is at least 3 ms after the one before.
   await until(() => dials >= 20)
   isAlone = false

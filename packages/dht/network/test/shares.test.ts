@@ -195,8 +195,8 @@ describe('peers of one address that come and go', () => {
       () => false
     )
     t.after(() => redialer.stop())
-    for (let at = 0; at < 1_000; at++) redialer.redial(`sybil ${at}`, false, 0, 'address 2')
-    redialer.redial('honest', false, 0, 'address 1')
+    for (let at = 0; at < 1_000; at++) redialer.redial(`sybil ${at}`, 'peer', 0, 'address 2')
+    redialer.redial('honest', 'peer', 0, 'address 1')
     await until(() => dialled.has('honest'), 'the dial')
   })
 })

@@ -314,11 +314,9 @@ export class Lookup<Id> {
     const rumours = this.#candidates.filter(isRumour)
     const sample = rumours.slice(0, ALPHA)
     const states = sample.map(({ state }) => state)
-    if (
-      states.includes('failed') &&
-      states.every((state) => state === 'late' || state === 'failed')
-    )
-      for (const one of rumours.filter(isOpen)) one.state = 'failed'
+    const seemMadeUp =
+      states.includes('failed') && states.every((state) => state === 'late' || state === 'failed')
+    if (seemMadeUp) for (const one of rumours.filter(isOpen)) one.state = 'failed'
     for (const one of sample) if (one.state === 'new') one.isProbed = true
     return sample
   }

@@ -336,7 +336,7 @@ export class Overlay {
         const isFull = now() - fullAt >= FULL_CHECK_MS
         if (isFull) fullAt = now()
         const before = this.#neighbours
-        this.#lookUpSelf(isFull, () =>
+        this.#lookUpSelf({ isFull }, () =>
           checkAfter(
             this.#neighbours === before ? Math.min(ms * CHECK_MS.factor, CHECK_MS.most) : ms
           )
@@ -345,12 +345,12 @@ export class Overlay {
     this.#regions.clear()
     if (!this.#init.stores) return done()
     checkAfter(CHECK_MS.first)
-    this.#lookUpSelf(true, done)
+    this.#lookUpSelf({ isFull: true }, done)
   }
 
   /** Finds the nodes that have joined near this one without telling it. */
   lookAround(): void {
-    if (this.#init.stores) this.#lookUpSelf(false, () => {})
+    if (this.#init.stores) this.#lookUpSelf({ isFull: false }, () => {})
     else this.#search({ target: this.#own, width: this.#init.options.paths })
   }
 
@@ -378,7 +378,7 @@ export class Overlay {
   }
 
   /** Looks up this node's own position, and then finds contacts in the farther buckets. */
-  #lookUpSelf(isFull: boolean, done: () => void): void {
+  #lookUpSelf({ isFull }: { isFull: boolean }, done: () => void): void {
     this.#search({ target: this.#own, width: this.#init.options.k, isFull }, (bits = 0) => {
       // `unmet` is read for as long as the node runs. Once it is 0, the lookup is dropped, so that
       // it need not be counted again.

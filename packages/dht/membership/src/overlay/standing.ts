@@ -471,7 +471,7 @@ export class Standing {
     const stalled = handover.isForGood ? HANDOVER_MS.most : HANDOVER_MS.stalled
     const timeoutMs = hasSuccessor ? stalled : HANDOVER_MS.lonely
     const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
-    const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + timeoutMs)
+    const isOverdue = now >= Math.min(until, Math.max(movedAt, succeededAt) + timeoutMs)
     /**
      * Whether a successor still needs this node: to find the other successors through it, or
      * because the successor is still on probation.
@@ -479,7 +479,7 @@ export class Standing {
     const isAwaited =
       now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
     // When all nodes stop together, nobody is left to take anything.
-    if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
+    if (!isOverdue && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
     const { self, isDown, emit } = this.#init
     const others = [

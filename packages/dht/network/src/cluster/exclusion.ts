@@ -13,14 +13,14 @@ import { showQuorum } from './greeting.ts'
 import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
-type Standing =
+type JoinState =
   | { readonly is: 'joining' }
   | { readonly is: 'refused'; readonly reason: string }
   | { readonly is: 'joined' }
 
 export class Exclusion {
   readonly #parts: AccessParts
-  #standing: Standing = { is: 'joining' }
+  #state: JoinState = { is: 'joining' }
   #reason: string | undefined
 
   constructor(parts: AccessParts) {
@@ -32,12 +32,12 @@ export class Exclusion {
    * the homes' quorum, which is no fault.
    */
   get fault(): string | undefined {
-    return this.#parts.role.mayStore || this.#standing.is === 'refused' ? this.#reason : undefined
+    return this.#parts.role.mayStore || this.#state.is === 'refused' ? this.#reason : undefined
   }
 
   /** Records that a peer has been enrolled as a node of this cluster. */
   noteJoined(): void {
-    this.#standing = { is: 'joined' }
+    this.#state = { is: 'joined' }
   }
 
   /**
@@ -46,9 +46,9 @@ export class Exclusion {
    * enough, because an attacker can get itself dialled through the overlay.
    */
   noteRefusal(peer: PeerState, { reason }: ClusterClash): void {
-    if (this.#standing.is === 'joined') return
+    if (this.#state.is === 'joined') return
     if (peer.connection.direction !== 'outbound' || !this.#parts.trusted.has(peer.id)) return
-    this.#standing = { is: 'refused', reason }
+    this.#state = { is: 'refused', reason }
     this.check()
   }
 
@@ -65,7 +65,7 @@ export class Exclusion {
   }
 
   #explain(outvotedBy: QuorumSettings | undefined): string | undefined {
-    if (this.#standing.is === 'refused') return this.#standing.reason
+    if (this.#state.is === 'refused') return this.#state.reason
     if (outvotedBy === undefined) return undefined
     return `its quorum is ${showQuorum(this.#parts.options.quorum)}, and that of most nodes ${showQuorum(outvotedBy)}`
   }

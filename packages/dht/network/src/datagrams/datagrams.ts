@@ -163,7 +163,7 @@ export class Datagrams {
     const address = `/ip${isIPv6(ip) ? 6 : 4}/${ip}/udp/${listener.port}`
     if (this.#testedAt.has(connection)) return void this.#testedAt.set(connection, address)
     this.#testedAt.set(connection, address)
-    if (roster.hasSelf && !this.#spares(address)) this.#lastQuestion.peersSince++
+    if (roster.hasSelf && !this.#isLeftToProgram(address)) this.#lastQuestion.peersSince++
     const isVouchedFor =
       named.udpAddressOf(connection.remotePeer) === address && !this.#unanswered.peek(id)
     if (connection.direction === 'outbound' && isVouchedFor) presence.answersAt(id, address)
@@ -242,7 +242,7 @@ export class Datagrams {
    * Whether the address must not be tested: in a small network, a UDP port on loopback is left to
    * the program that embeds the peer (rule 1).
    */
-  #spares(address: string): boolean {
+  #isLeftToProgram(address: string): boolean {
     return this.#isSmall && isLoopbackIp(ipOf(address))
   }
 
@@ -254,7 +254,7 @@ export class Datagrams {
     const [id, address] = [connection.remotePeer.toString(), this.#testedAt.get(connection)]
     if (
       address === undefined ||
-      this.#spares(address) ||
+      this.#isLeftToProgram(address) ||
       this.#tests.has(connection) ||
       this.#isStopped
     )

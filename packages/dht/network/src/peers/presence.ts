@@ -221,7 +221,7 @@ export class Presence {
       this.bootstrapDials.set(address, 'no answer')
       this.#awaited.set(address, steadyMs() + BUSY_MS)
       this.#unanswered.set(address, { sinceMs: steadyMs() })
-      this.#redialer.redial(address, true, 0)
+      this.#redialer.redial(address, 'bootstrap', 0)
     }
   }
 
@@ -252,7 +252,7 @@ export class Presence {
 
   /** Dials these peers with the same backoff as after a lost connection. */
   redial(peers: Iterable<NodeId>): void {
-    for (const peer of peers) this.#redialer.redial(peer, false, 0)
+    for (const peer of peers) this.#redialer.redial(peer, 'peer', 0)
   }
 
   /** The connection to the peer is about to be closed, because this machine has moved. */
@@ -328,7 +328,7 @@ export class Presence {
    */
   dialFailed(id: NodeId): void {
     if (this.#endParting(id))
-      this.#redialer.redial(id, false, this.#tuning.redialFirstMs, this.#roster.get(id)?.source)
+      this.#redialer.redial(id, 'peer', this.#tuning.redialFirstMs, this.#roster.get(id)?.source)
     if (this.#roster.dialFailed(id, steadyMs()))
       void this.#routingTable.remove(peerIdFromString(id))
   }
@@ -566,7 +566,7 @@ export class Presence {
     const isGone = (): boolean => this.#libp2p.getConnections(peer).every(isStalled)
     this.#redialer.redial(
       id,
-      false,
+      'peer',
       this.#roster.self < id ? 0 : this.#tuning.redialFirstMs,
       source
     )
@@ -604,14 +604,14 @@ export class Presence {
     }
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
-    if (bootstrap !== undefined) this.#redialer.redial(bootstrap, true, delayMs)
+    if (bootstrap !== undefined) this.#redialer.redial(bootstrap, 'bootstrap', delayMs)
     // Near the limit libp2p closes connections on purpose. Redialling these peers would only make
     // it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
     // Nothing redials a plain kad-dht node, and lookups would keep waiting for them.
     if (known === undefined) void this.#routingTable.remove(peerIdFromString(id))
-    else if (!isNearLimit) this.#redialer.redial(id, false, delayMs, known.source)
+    else if (!isNearLimit) this.#redialer.redial(id, 'peer', delayMs, known.source)
   }
 
   #onParted(id: NodeId): void {

@@ -16,6 +16,7 @@ import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
 type RedialTiming = Pick<NetworkTuning, 'redialFirstMs' | 'redialMaxMs' | 'abandonAfterMs'>
 
 interface Target {
+  /** Whether it is a bootstrap address, which is never abandoned. */
   readonly permanent: boolean
   readonly sinceMs: number
   /** Frees the slot of a target that is not permanent. */
@@ -56,13 +57,19 @@ export class Redialer {
   }
 
   /**
-   * Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled
+   * Dials a target after `delayMs`, and again until it answers. A bootstrap address is dialled
    * forever.
    * @param source the address that the peer was connected from; the peers of one address get only
    *   their share of the redials
    */
-  redial(target: string, permanent: boolean, delayMs: number, source: Holder = NO_SOURCE): void {
+  redial(
+    target: string,
+    kind: 'bootstrap' | 'peer',
+    delayMs: number,
+    source: Holder = NO_SOURCE
+  ): void {
     if (this.#stopped || this.#targets.has(target)) return
+    const permanent = kind === 'bootstrap'
     const release = permanent ? () => {} : this.#shares.tryTake([source])
     if (release === undefined) return
     const now = steadyMs()

@@ -91,7 +91,7 @@ export class Punch {
     const socket = await this.#socketFor(connection)
     const release = socket && this.#shares.tryTake(holdersOf(connection))
     if (socket === undefined || release === undefined) throw new Error('this node cannot punch now')
-    await this.#punch(socket, stream, connection, false).finally(release)
+    await this.#punch(socket, stream, connection, { isInitiator: false }).finally(release)
   }
 
   async stop(): Promise<void> {
@@ -106,7 +106,7 @@ export class Punch {
     if (socket === undefined) return false
     try {
       const stream = await proposeStream(relayed, PUNCH_PROTOCOL, PUNCH_TIMEOUT_MS)
-      return await this.#punch(socket, stream, relayed, true)
+      return await this.#punch(socket, stream, relayed, { isInitiator: true })
     } catch {
       // The peer is busy, or the relayed connection is gone.
       return false
@@ -137,7 +137,7 @@ export class Punch {
     socket: UdpSocket,
     stream: Stream,
     relayed: Connection,
-    isInitiator: boolean
+    { isInitiator }: { isInitiator: boolean }
   ): Promise<boolean> {
     const channel = new JsonChannel(stream, PUNCH_TIMEOUT_MS)
     const id = randomInt(1, 2 ** 32)

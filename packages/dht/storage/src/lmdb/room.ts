@@ -130,18 +130,18 @@ export class SpaceReserve {
       if (this.#pages >= this.#estimated.lastPage + 1 + reservePages(this.#estimated))
         return undefined
     }
-    const extent = measure()
-    const { own, all } = maxPages(demand, extent)
-    this.#estimated = grown(extent, all)
-    const [needed, reserve] = [extent.lastPage + 1 + all, reservePages(extent)]
+    const size = measure()
+    const { own, all } = maxPages(demand, size)
+    this.#estimated = grown(size, all)
+    const [needed, reserve] = [size.lastPage + 1 + all, reservePages(size)]
     if (this.#pages >= needed + reserve && !this.#isCapped) return undefined
-    const cause = await this.#extend(needed + reserve, extent)
+    const cause = await this.#extend(needed + reserve, size)
     if (cause === undefined || this.#pages >= needed + reserve) return undefined
     const message = `no room to write ${this.#file}: ${cause.message}`
     const refusal = new StorageError('DISK_FULL', message, {}, cause)
-    const left = this.#pages - extent.usedPages - all
+    const left = this.#pages - size.usedPages - all
     // A small commit, which the free pages can hold, may use a part of the reserve.
-    const isSmall = own <= Math.min(SPARE_PAGES / 2, extent.lastPage + 1 - extent.usedPages)
+    const isSmall = own <= Math.min(SPARE_PAGES / 2, size.lastPage + 1 - size.usedPages)
     const isUpkeep = changes.every(({ value, usesReserve }) => value === null || usesReserve)
     // Upkeep (removals, and changes marked `usesReserve`) is always tried, because the estimate for
     // many neighbouring keys is far too high.
@@ -201,9 +201,9 @@ export class SpaceReserve {
    * Truncates the tail, if the size of the database is known. On a full disk it is kept, because
    * the space might be gone at the next start. The database must be closed already.
    */
-  async close(extent: DatabaseSize | undefined): Promise<void> {
+  async close(size: DatabaseSize | undefined): Promise<void> {
     const end =
-      extent === undefined ? Number.POSITIVE_INFINITY : (extent.lastPage + 1) * this.#pageBytes
+      size === undefined ? Number.POSITIVE_INFINITY : (size.lastPage + 1) * this.#pageBytes
     if (!this.#isCapped && (await this.handle.stat()).size > end) await this.handle.truncate(end)
     await this.handle.close()
   }
