@@ -7,7 +7,7 @@ import { type Storage, StorageError } from '@halley/storage'
 
 /** What the nodes of `createNode` have besides their public interface. */
 export interface CopyChecksums {
-  /** Null if the node has no copy, and undefined if it cannot tell. */
+  /** The CRC-32 of the node's stored copy. Null if it has none, and undefined if it cannot tell. */
   copyChecksum(key: string): number | null | undefined
 }
 

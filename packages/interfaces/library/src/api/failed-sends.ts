@@ -85,6 +85,7 @@ const SELECTION = { key: true, id: true, to: true } as const
 /** A page of the listing ends as soon as it has this many sends. */
 const LISTED = 500
 
+/** Builds `node.ordered.failed`. @param ask asks the leader of a group */
 export function failedSends(ask: Ask, groupCount: () => Promise<number>): FailedSends {
   const pageOf = (group: number, afterSerial: string | undefined, withContent = false) =>
     ask({ kind: 'dead', group, afterSerial, withContent })

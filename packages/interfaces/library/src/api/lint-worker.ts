@@ -1,5 +1,5 @@
-// Starts the thread that lints larger programs (lint-thread.ts), and ends it when it is idle. The
-// package has the thread's whole code in this module, so linter.ts loads it on demand.
+// Starts the thread that lints larger programs (lint-thread.ts), and ends it when it is idle.
+// linter.ts loads this module on demand, for the first such program.
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import type { Warning } from '@halley/aso/lint'

@@ -1,9 +1,9 @@
 // Runs the linter of `halley try` on the code that a node's clients store, so that the library,
 // HTTP and the commands warn alike.
 //
-// Its findings depend only on the code. That code may be a stranger's, so the work is limited by
-// its size, which the linter's cost is proportional to. Checks run after a successful write, and
-// one at a time, so that the node serves other requests in between.
+// The findings depend only on the code, so they are cached. The code may be a stranger's, and the
+// linter's cost grows with its size, so large programs are not checked (warnings.ts). Checks run
+// after a successful write, and one at a time, so that the node serves other requests in between.
 import { setImmediate } from 'node:timers/promises'
 import type { Warning } from '@halley/aso/lint'
 import { LruMap } from '@halley/basics'
@@ -13,8 +13,8 @@ import type { LintWorker } from './lint-worker.ts'
 import { type Findings, findingsOf, programIn, type Writes, withWarnings } from './warnings.ts'
 
 /**
- * A program of this size takes about 10 ms. Larger ones go to a thread, which takes far longer to
- * start, and ends when it is idle.
+ * A program of this size takes about 10 ms. Larger ones go to a thread (lint-worker.ts). Smaller
+ * ones do not, because starting the thread takes far longer than checking them.
  */
 const INLINE_CHARACTERS = 4 * 1024
 const CACHED_SOURCES = 16
@@ -29,6 +29,7 @@ export class Linter {
   #queue: Promise<unknown> = Promise.resolve()
   #worker: LintWorker | undefined
 
+  /** The store's `put` and `deploy`, with this linter's warnings in their results. */
   around(store: Writes, kind?: { readonly isOrdered: boolean }): Writes {
     return withWarnings(
       store,
@@ -37,6 +38,7 @@ export class Linter {
     )
   }
 
+  /** Checks the code once the client's earlier checks have ended. */
   async #inTurn(code: string, { address, signal }: PutOptions): Promise<Findings> {
     const client = sourceOf(address)
     const enqueue = () => this.#enqueue(code, signal)

@@ -31,8 +31,8 @@ import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
 /**
- * Objects on a page of a scan. A page is made in one iteration of the event loop, so one with their
- * records has fewer.
+ * The number of objects on a page of a scan. A page is made in one iteration of the event loop, so
+ * it has fewer objects if it includes their records.
  */
 const PAGE_OBJECTS = { keysOnly: 1_000, withRecords: 250 }
 
@@ -52,6 +52,7 @@ export class OrderedListing {
     return this.#ask({ kind: 'list', group, ...listing })
   }
 
+  /** One page of the keys of all groups, in order. */
   async keys(options: KeysOptions = {}): Promise<KeysPage> {
     const { prefix, after, limit } = checked(() => checkKeysOptions(options))
     const groupTotal = await this.#groupCount()
@@ -154,6 +155,7 @@ export class OrderedListing {
     }
   }
 
+  /** The next part of the export of an object with rows. `next` is set if more parts follow. */
   async #rowsOf(key: string, from?: RowsCursor, cut?: string) {
     const found = await exportRows(this.#ask, key, wallMs(), from, cut)
     const page: ExportPage = {

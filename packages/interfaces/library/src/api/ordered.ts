@@ -139,6 +139,10 @@ export function orderedApi({
     return (await ask({ kind: 'cancel', key: fullKey, id, withMessages: force })).count
   }
 
+  /**
+   * `halley recover`: forces the groups without a majority to continue, and waits for their
+   * leaders.
+   */
   async function recover(options: { readonly dryRun?: boolean } = {}): Promise<Recovery> {
     refuseUnknown('recover', options, { dryRun: true })
     const { dryRun = false } = options
@@ -159,8 +163,10 @@ export function orderedApi({
   }
 
   /**
-   * A node that may be unnamed begins with the groups of others, so that their refusal leaves its
-   * own groups and missing homes as they are.
+   * On an open network, other nodes obey a recovery only from a node that their --allow-export
+   * names. If this node's own list does not name it, theirs may not either. It then first recovers
+   * the lost groups of which it is no member, and returns them. If they refuse, it fails before it
+   * has changed its own groups, or given up missing homes.
    */
   async function recoverForeign(): Promise<GroupView[]> {
     if (!standing || mayExport(standing.trust, standing.self)) return []
@@ -176,7 +182,12 @@ export function orderedApi({
     return foreign
   }
 
-  /** @param before all groups, as the recovery has found them */
+  /**
+   * Waits until the recovered groups have leaders.
+   * @param before all groups, as the recovery has found them
+   * @param only the numbers of the groups to wait for. Default: all
+   * @throws HalleyError NO_MAJORITY, NOT_A_HOME if groups refuse this node, or the time runs out
+   */
   async function awaitLeaders(
     before: readonly GroupView[],
     only?: readonly number[]
@@ -280,8 +291,10 @@ export function orderedApi({
 }
 
 /**
- * Only a group's survivor knows whom it obeys, and it refuses in silence. One that obeys leaves its
- * epoch before it answers the next poll.
+ * Whether a group has refused its recovery. A refusal is silent, and only the group's survivor (the
+ * node with its longest log) knows whom it obeys. But a survivor that obeys begins a new epoch
+ * (`era`) before it answers the next poll. So a group that is still lost, with the same epoch and
+ * survivor, has refused.
  */
 function hasRefused(before: GroupView | undefined, after: GroupView): boolean {
   if (before?.state !== 'lost' || after.state !== 'lost' || after.era !== before.era) return false

@@ -13,14 +13,17 @@ const MAX_CHARACTERS = { program: 64 * 1024, all: 512 * 1024 }
 const SOURCE_MAP = /\n\/\/# sourceMappingURL=\S*\n?$/
 const MAX_WARNINGS = 20
 
-/** It is no fault of the code, which may be Halley's own, so the library does not print it. */
+/**
+ * This warning is returned, but not printed: the size is no fault of the code, which may be
+ * Halley's own.
+ */
 const TOO_LARGE = {
   message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does'
 }
 
 /** The store's `put` and `deploy`, which add the linter's warnings, and print them. */
 export function withWarnings(store: Writes, lint: Lint, { isOrdered = false } = {}): Writes {
-  // An ordered object never merges.
+  // Warnings about merges are dropped for an ordered object, which never merges.
   const applying: Lint = async (code, options) =>
     (await lint(code, options)).filter(({ isAboutMerges }) => !(isAboutMerges && isOrdered))
   const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined) =>

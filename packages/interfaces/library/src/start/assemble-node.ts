@@ -145,13 +145,15 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(stopClasses)
   closers.push(async () => {
     neighbours?.check()
-    // A home with a data folder is expected back, unless it has only just joined. So it hands over
-    // only if it leaves for good: moving its copies would cost more than its absence.
+    // A node hands its data over if it leaves for good, or is not expected back: it has no data
+    // folder, or has only just joined. Any other node keeps its copies, because moving them would
+    // cost more than its absence.
     const isEphemeral =
       options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
     let left =
       standing !== undefined && (isLeaving || isEphemeral) ? await requests.handOver(isLeaving) : 0
-    // A handover has included the groups, and has had its time.
+    // Wait until no Raft group needs this node for its majority. After a handover that is skipped,
+    // because the handover has included the groups, and has waited for them.
     if (standing?.role !== 'leaving') left = await requests.excuse()
     if (left > 0) health.log(handoverFailed(left))
     if (left > 0 && isLeaving) throw handoverError(left)
@@ -176,6 +178,8 @@ function createClients(
   stopping: AbortSignal
 ) {
   const deployedLimits = () => (trust.isPrivate ? settings.deployedLimits : undefined)
+  // The limits of deployed code for a key, lowered by those that its class declares. Undefined if
+  // the node's ordinary limits apply.
   const limitsOf = (key: Key, isDeployed = false) => {
     const [limits, version] = [deployedLimits(), classes().catalog.classOf(key)]
     if (version === undefined) return isDeployed ? limits : undefined

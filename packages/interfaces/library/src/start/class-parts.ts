@@ -51,7 +51,8 @@ export function classPartsOf(
     // Scans only this node's own copies.
     async scanOwn(prefix, after) {
       const { keys, next } = await listKeys(storage, { prefix, ...(after && { after }) }, wallMs())
-      // The listing has the code of only one version, so a copy with several counts as unknown.
+      // Plain values are left out. The listing has the code of only one version, so a copy with
+      // several versions gets no hashes: its code is unknown.
       const objects = keys.flatMap(({ key, versions, codeHash }) =>
         codeHash === undefined && versions === 1
           ? []

@@ -7,9 +7,10 @@ import { fileURLToPath } from 'node:url'
 const INSTALLED = /^file:.*\/node_modules\/halley-dht\//
 
 /**
- * Node runs what it finds in the cache. Its default folder is below /tmp, where another user could
- * plant code. Ours is inside the package, so only a user who could change Halley can write to it. A
- * checkout and a program's bundle have no such folder, and so no cache.
+ * Runs `load` with the cache in a folder of Halley's own. Node runs what it finds in the cache, and
+ * its default folder is below /tmp, where another user could plant code. Ours is inside the
+ * package, so only a user who could change Halley can write to it. A checkout and a program's
+ * bundle have no such folder, and so no cache.
  *
  * Node ignores the call if the program has enabled or disabled the cache, or if the folder cannot
  * be written.

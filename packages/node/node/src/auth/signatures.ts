@@ -24,7 +24,8 @@ function parseKey(user: string): KeyObject {
   const known = keys.get(user)
   if (known !== undefined) return known
   const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: user }, format: 'jwk' })
-  // Base64 has several spellings for the same bytes, but a user has one name.
+  // Base64 has several spellings for the same bytes. Only the canonical one is accepted, so that a
+  // user has one name.
   if (key.export({ format: 'jwk' }).x !== user) throw new Error('another name of the user')
   keys.set(user, key)
   return key

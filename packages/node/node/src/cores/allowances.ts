@@ -6,13 +6,13 @@ import type { Allowances } from '@halley/order'
 import type { NodeOptions } from './options.ts'
 
 /**
- * How much the node allows before it fails with each code, as a number to compare with other
- * nodes'.
+ * For each error code, a number that grows with the limits behind that error. It has a meaning only
+ * in comparison with another node's number.
  */
 export function allowancesOf(options: NodeOptions): Allowances {
   const { limits, deployedLimits = limits } = options
-  // One integer that grows with each of the limits: the sum of their logarithms. A lower bound is
-  // passed as a divisor, since less of it allows more.
+  // One integer that grows with each of the limits: the sum of their logarithms. A minimum, such as
+  // `timerLeastMs`, is passed as a divisor, since a lower one allows more.
   const rank = (...values: number[]): number =>
     Math.round(
       1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0)

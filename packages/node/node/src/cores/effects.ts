@@ -50,7 +50,10 @@ export type Effect =
     }
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }
-  /** The object has taken a `client.request`, whose client now waits for a later reply. */
+  /**
+   * The object has taken a `client.request`, whose client now waits for a later reply
+   * (`comet.reply`).
+   */
   | { readonly type: 'client.waits'; readonly id: number }
   /** Answers `client.watch`, once. */
   | { readonly type: 'client.changed'; readonly id: number; readonly seen: WatchCursor }

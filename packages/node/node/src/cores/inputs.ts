@@ -25,7 +25,9 @@ export interface ClientInput {
   readonly id: number
   readonly request: ClientRequest
   readonly caller: Caller
-  /** For a get with a capability: how long the client waits for a later reply. */
+  /**
+   * For a get that a handler may answer later (`comet.reply`): how long the client waits for that.
+   */
   readonly waitMs?: Millis | undefined
 }
 
@@ -87,8 +89,9 @@ export type Input =
    */
   | { readonly type: 'node.load'; readonly waitMs: Millis; readonly lostMs: Millis }
   /**
-   * For this `reason`, other nodes would not see this node's writes; undefined if that is over.
-   * `outvotedBy`: the quorum settings that most homes have.
+   * This node does not fit into its cluster, so other nodes would not see its writes. `reason` says
+   * why, and is undefined once the node fits again. `outvotedBy`: the quorum settings that most
+   * homes have.
    */
   | {
       readonly type: 'cluster.misfit'
@@ -108,8 +111,8 @@ export type Input =
   /** A node of the overlay, perhaps this one, has declared that it is a home or a visiting node. */
   | { readonly type: 'placement.role'; readonly node: NodeId; readonly stores: boolean }
   /**
-   * This node is about to stop, and may not come back, or with `forGood` will not. Answered by
-   * `placement.left`.
+   * This node is about to stop, and hands its data over, because it may not come back. With
+   * `forGood`, it is known not to. Answered by `placement.left`.
    */
   | { readonly type: 'placement.leave'; readonly forGood?: boolean }
   /**
@@ -150,7 +153,7 @@ export type Input =
   /** A hint (a copy kept for a home that was down) that was stored before this start. */
   | { readonly type: 'storage.hinted'; readonly home: NodeId; readonly key: Key }
   /**
-   * The debts (overdrawn budgets) of objects and owning nodes that were stored before this start.
+   * The debts (overdrawn budgets) of objects and accounts that were stored before this start.
    */
   | { readonly type: 'storage.owed'; readonly debts: readonly Debt[] }
   /** The first input if there is a ring: the stored membership and the operator's settings. */
@@ -186,8 +189,8 @@ export type Input =
    */
   | ({ readonly type: 'order.creationFacts' } & CreationFacts)
   /**
-   * This node is about to stop, and keeps the memberships that its groups can do without. Answered
-   * by `operator.excused`.
+   * This node is about to stop. It hands over only its memberships of those groups that need it for
+   * their majority. Answered by `operator.excused`.
    */
   | { readonly type: 'order.stop'; readonly id: number }
   /**

@@ -2,7 +2,7 @@
 // routes each input to a core, and each effect of a core to another core or to the driver.
 //
 //   client.request ──► intake ──► origin ──► coordinator, here or at a peer ──► objects
-//                                            (request/plan.ts has the ways)
+//                                            (request/plan.ts has the routes)
 //
 //   objects ──read, commit────► replication
 //           ──invoke, resume──► the sandbox
@@ -127,19 +127,25 @@ export interface NodeInit
   readonly disk?: OrderDisk
   /**
    * The stored sources of objects' code, which are read directly as well. If absent, messages
-   * always carry the whole code (source-exchange.ts).
+   * always carry the whole code (dht/request-path/src/source-exchange.ts).
    */
   readonly sources?: StoredSources
   /**
-   * The core of ordered objects, from raft.ts. If absent, no request or message for them may arrive
-   * before `addOrder`.
+   * The core of ordered objects, from `@halley/order/core`. If absent, no request or message for
+   * them may arrive before `addOrder`.
    */
   readonly Order?: typeof Order | undefined
-  /** The test network sets all clocks forwards to skip idle time, which is then no mistake. */
+  /**
+   * Whether leaps of the wall clock are intended. The test network sets all clocks forwards to skip
+   * idle time.
+   */
   readonly skipsTime?: boolean
   /** The nodes that have to agree on the creation of the groups, outside a ring. */
   readonly electorate?: () => Electorate
-  /** `Overlay.withSilent`. Undefined if the overlay cannot tell. */
+  /**
+   * Adds to a key's nearest nodes those that have stopped answering lately (`Overlay.withSilent`).
+   * Returns undefined if the overlay cannot tell.
+   */
   readonly withSilent?: (key: Key, list: readonly NodeId[]) => readonly NodeId[] | undefined
   /** The version of the class that a key belongs to, from this node's copy of the catalog. */
   readonly classOf?: (key: Key) => ClassVersion | undefined
@@ -189,8 +195,8 @@ export class Node {
   /** Tracks which nodes of the overlay are homes, visiting or on probation. Undefined in a ring. */
   readonly standing: Standing | undefined
   /**
-   * The ways (request/plan.ts) that requests have taken here since the start. The simulator checks
-   * that it covers all of them.
+   * The routes (`Way`, in request-path's request/plan.ts) that requests have taken here since the
+   * start. The simulator checks that it covers all of them.
    */
   readonly waysTaken = new Set<Way>()
   readonly #counts = new Counts(INVARIANT_COUNTS)
@@ -231,8 +237,9 @@ export class Node {
     } = init
     this.#options = options
     const wall = (): Millis => this.#wall
-    // `agreedWall` corrects an offset only once most nodes confirm it. The local `clockAhead` also
-    // reports one that this node merely suspects.
+    // `agreedWall` corrects this node's clock only once most nodes confirm that it is off. The
+    // function `clockAhead` below, unlike the method, also reports an offset that this node merely
+    // suspects.
     const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
     const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
@@ -304,7 +311,7 @@ export class Node {
       stuckOf: (key, record) => this.#replication.background(this.#now).stuck.of(key, record),
       emit: (effect) => this.#onObjects(effect)
     })
-    // See parts.ts.
+    // What the parts of the request path share (dht/request-path/src/parts.ts).
     const parts = {
       self,
       options,
@@ -336,7 +343,9 @@ export class Node {
       boot,
       hasParted: (node) => this.peers.hasParted(node),
       isJoining: () => this.standing?.isJoining === true,
-      // A node that coordinates reads with its own R, and so relies on its own W, named or not.
+      // The quorum that the origin demands of a coordinator. A node that can coordinate demands its
+      // own: it reads with its R, and so relies on its W. Any other demands only what its operator
+      // has set.
       demandedQuorum: () => (parts.declines() === undefined ? options.quorum : options.namedQuorum),
       serve: (id, request, caller, via) => this.#coordinator.fromClient(id, request, caller, via),
       answer: (id, response) => this.#answered(id, response)
@@ -464,8 +473,7 @@ export class Node {
     for (let at = 0; at < effects.length; at++) {
       const effect = effects[at] as Effect
       if (effect.type !== 'sandbox.invoke') continue
-      // Calls that are queued behind this one go to the sandbox with it, as a batch. They are known
-      // only now, at the end of the step.
+      // Calls that are queued behind this one go to the sandbox with it.
       const laterInvocations = this.#objects.formBatch(effect.turn)
       if (laterInvocations !== undefined) effects[at] = { ...effect, laterInvocations }
     }
@@ -655,8 +663,8 @@ export class Node {
         this.standing?.declared(input.peer, true)
         return this.peers.parted(input.peer, now, input.version)
       case 'peer.transferring':
-        // The first receipt of a slow line comes later than the router of ordered requests suspects
-        // a leader.
+        // The router of ordered requests is told too. On a slow line, it would otherwise suspect
+        // the leader before the first receipt arrives.
         this.#ordered.order?.delayed(input.peer, now)
         return replication.transferring(input.peer, now)
       case 'peer.delayed':

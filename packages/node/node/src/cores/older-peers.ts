@@ -1,5 +1,6 @@
-// Removes the forms that a peer of the previous release would refuse from the messages that it is
-// sent (packages/dht/model/wire.md, "New forms").
+// Adapts an outgoing message to a peer of the previous release, by removing the fields that this
+// peer would refuse. Each node announces a protocol level, `forms`, which says what it can read
+// (packages/dht/model/wire.md, "New forms").
 import type { PeerVersions } from '@halley/membership'
 import { OLDEST_PEER } from '@halley/membership'
 import type { Message, NodeId, Reply } from '@halley/model'
@@ -7,6 +8,7 @@ import type { Message, NodeId, Reply } from '@halley/model'
 /** The level from which a peer reads `Reply.yields` and `Reply.isPartial`. */
 const CONFLICTS_LEVEL = 42
 
+/** The message in a form that the peer can read. */
 export function inFormsOf(
   versions: Pick<PeerVersions, 'of'>,
   peer: NodeId,

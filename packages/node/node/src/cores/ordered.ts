@@ -99,7 +99,7 @@ export class Ordered {
   readonly counts = new Counts({ ticksBegun, ticksPutOff })
   /** Undefined until `add`. A node without it is a member of no group, and knows of none. */
   order: Order | undefined
-  /** What the core has to be told when it is added. */
+  /** These two fields keep inputs that came before `add`, so that the core is told then. */
   #creationFacts: CreationFacts | undefined
   #isAbandoned = false
   readonly #init: OrderedInit
@@ -112,7 +112,10 @@ export class Ordered {
     this.#init = init
   }
 
-  /** The core, for the inputs that the driver holds back until the node has it. */
+  /**
+   * The core, for inputs that need it. The driver holds those back until it is loaded
+   * (../driver/order-on-demand.ts).
+   */
   get needed(): Order {
     if (this.order === undefined)
       throw new Error('this node was not given the core of ordered objects')
@@ -178,8 +181,8 @@ export class Ordered {
   }
 
   /**
-   * Why a member that is up must not leave the ring: the groups could not replace it, and would
-   * survive fewer failures without it.
+   * The failure for a member that is up and must not leave the ring, because the groups could not
+   * replace it, and would survive fewer failures without it. Undefined if it may leave.
    */
   refusalToLeave(member: NodeId): Failure | undefined {
     const members = this.#ringMembers
@@ -212,6 +215,7 @@ export class Ordered {
     this.#answer(ABANDONED, id)
   }
 
+  /** Takes an input for the core of ordered objects. */
   take(input: Extract<Input, { readonly type: `order.${string}` }>): void {
     const { emit } = this.#init
     switch (input.type) {
@@ -251,6 +255,7 @@ export class Ordered {
     }
   }
 
+  /** Calls `done` when the node may stop, with the number of groups that still need it. */
   #stop(done: (left: number) => void): void {
     const { isOpenNetwork, quorum } = this.#init.options
     // An operator who chooses an N that survives no failure accepts the outage of a restart.

@@ -1,14 +1,17 @@
-// Holds the messages of background work back, and feeds them to the cores in slices (slices.ts).
+// Holds back the incoming messages of background work, such as repair, and feeds them to the cores
+// a few milliseconds at a time (slices.ts). The messages of clients' requests thus overtake them.
 //
 // A node that is being refilled has up to 1,536 copies in flight, and they may all arrive in one
 // read of a socket. Taken at once, they would block the event loop for hundreds of milliseconds.
-// This way the messages of requests overtake them.
 
 import type { Message, NodeId } from '@halley/model'
 import type { Input } from '../cores/index.ts'
 import { Slices } from './slices.ts'
 
-/** Twice a window of copies, so that only a peer that floods this node reaches it. */
+/**
+ * Beyond this, the oldest messages are fed at once. It is about twice the bytes that a repair has
+ * in flight, so only a peer that floods this node reaches it.
+ */
 export const MAX_HELD_BYTES = 8 * 1024 * 1024
 
 /** The memory that a decoded message takes besides its frame. */
@@ -57,7 +60,10 @@ export class BackgroundInbox {
   }
 }
 
-/** @param isAwaited whether a request waits for an answer with the message's id */
+/**
+ * Whether the message belongs to background work, so that it may wait.
+ * @param isAwaited whether a request waits for an answer with the message's id
+ */
 export function isBackground(message: Message, isAwaited: boolean): boolean {
   switch (message.type) {
     case 'read':

@@ -5,8 +5,9 @@ import type { Millis } from '@halley/basics'
 import { every, steadyMs, wallMs } from '@halley/clock'
 
 /**
- * Where the cores' clock has its zero. Its readings start low, because V8 allocates each number
- * above 2³¹. They start well above 0, which means "never".
+ * The zero of the cores' clock, chosen so that its readings start at 2²⁷. That is low, because V8
+ * allocates each number above 2³¹ on the heap. It is also well above 0, which the cores use for
+ * "never".
  */
 const ORIGIN_MS = Math.floor(steadyMs()) - 2 ** 27
 
@@ -40,6 +41,7 @@ export class Alarm {
    * loop.
    */
   #lookupSince = 0
+  /** The deadline as of the last lookup. Undefined if there is none. */
   #at: Millis | undefined
   #handle: NodeJS.Timeout | undefined
   /** When the running timer fires. */

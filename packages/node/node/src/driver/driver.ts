@@ -74,8 +74,9 @@ export interface DriverInit extends HandlerParts {
   readonly requests: OperatorRequests
   readonly log: (event: UntimedEvent) => void
   /**
-   * Absent in a node without classes, as in some tests. `sources` replaces stubs by code, and
-   * `stragglers` upgrades the copies that a sweep has missed.
+   * Absent in a node without classes, as in some tests. An instance stores only a stub that names
+   * its class's version, and `sources` replaces that by the code. `stragglers` upgrades the copies
+   * that the sweep after a deploy has missed.
    */
   readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'stragglers' | 'receiverOf'>
   /** Takes the messages that gather the logs and counts of classes. */
@@ -84,8 +85,9 @@ export interface DriverInit extends HandlerParts {
   readonly poster?: Poster | undefined
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals
+  /** Why the node has no peers, if it has none. It is added to the failures of requests. */
   readonly whyAlone?: () => string | undefined
-  /** The names of the cluster, for which the owner of an object signs. */
+  /** The names of the cluster, for which the creator of an object signs. */
   readonly audience?: () => readonly string[]
 }
 
@@ -101,6 +103,7 @@ interface WaitingClient {
   readonly resolve: (response: ClientResponse) => void
 }
 
+/** The failures that missing nodes cause. */
 const NODES_MISSING: ReadonlySet<string> = new Set([
   'READ_QUORUM_UNMET',
   'WRITE_QUORUM_UNMET',
@@ -110,8 +113,9 @@ const NODES_MISSING: ReadonlySet<string> = new Set([
 ])
 
 export class Driver {
+  /** Measures how long work waits for this node's CPU. */
   readonly load = new LoadMeter(() => this.#init.node.countRefusal())
-  /** The wait that the cores were last told. */
+  /** The wait for the CPU that the cores were last told of (`node.load`). */
   #toldWaitMs = 0
   readonly order: OrderOnDemand
   readonly #init: DriverInit
@@ -134,7 +138,7 @@ export class Driver {
   #stopped = false
   /** Called when the cores have taken the inputs of an iteration. */
   onIterationEnded: (() => void) | undefined
-  /** Called for each input that a node at rest does not get. */
+  /** Called for each input that an idle node would not get (`isUpkeep`). */
   onActivity: (() => void) | undefined
   /**
    * The time that lifetimes count from. If this machine's clock is far off, it is the time that
@@ -185,7 +189,10 @@ export class Driver {
     this.feed({ type: 'time.reached' })
   }
 
-  /** Small changes are not worth a step of the cores. */
+  /**
+   * Tells the cores how long work waits for the CPU, and how much time the node has lost. A small
+   * change is left out, because it is not worth a step.
+   */
   #tellLoad(lateMs: number): void {
     const waitMs = Math.max(0, Math.floor(this.load.waitMs - TIMER_NOISE_MS))
     const lostMs = lateMs < LOST_MS ? 0 : Math.ceil(lateMs)
@@ -294,7 +301,10 @@ export class Driver {
     resolve(response.ok ? response : this.#explained(response))
   }
 
-  /** The cores know only that replicas are missing. The network knows why. */
+  /**
+   * Adds why this node is alone to a failure that missing nodes have caused. The cores know only
+   * that replicas are missing.
+   */
   #explained(response: Extract<ClientResponse, { ok: false }>): ClientResponse {
     const { failure } = response
     const why = NODES_MISSING.has(failure.code) ? this.#init.whyAlone?.() : undefined
@@ -363,6 +373,10 @@ export class Driver {
     return answer.type === 'storage.loaded' ? answer.copy : undefined
   }
 
+  /**
+   * Adds to a key's nearest nodes those that have stopped answering lately (`Overlay.withSilent`).
+   * Undefined if the network cannot tell.
+   */
   withSilent(key: string, list: readonly NodeId[]): NodeId[] | undefined {
     return this.#network?.withSilent?.(key, list)
   }
@@ -400,10 +414,12 @@ export class Driver {
     this.#init.requests.stop()
   }
 
+  /** Decodes a frame from a peer, and passes the message to the part that takes it. */
   #receive(from: NodeId, frame: Uint8Array): void {
     const message = unlessInvalid(() => decodeMessage(frame))
     if (message === undefined) return this.#init.counters.add('malformedMessages')
-    // The loader logs a failure. The sender takes the message for lost.
+    // The message waits until the core of ordered objects is loaded. If that fails, the message is
+    // dropped: the loader logs the failure, and the sender takes the message for lost.
     if (message.type === 'ordered' && this.order.isMissing)
       return void this.order.after(
         () => this.#receive(from, frame),
@@ -425,7 +441,10 @@ export class Driver {
       this.feed({ type: 'message.received', from, message }, request)
   }
 
-  /** @returns whether a request waits for this answer */
+  /**
+   * Records the round trip of the RPC that the message answers. Returns whether a request waits for
+   * this answer.
+   */
   #timeAnswer({ id }: Message): boolean {
     const rpc = this.#pendingRpcs.get(id)
     if (rpc === undefined) return false
@@ -434,6 +453,7 @@ export class Driver {
     return true
   }
 
+  /** Tells the cores that a peer's answers will be late, at most once in PROGRESS_MS. */
   #progressed(type: 'peer.transferring' | 'peer.delayed', peer: NodeId): void {
     const [now, key] = [steadyNow(), `${type} ${peer}`]
     if (now - (this.#progressAt.get(key) ?? 0) < PROGRESS_MS) return
@@ -455,7 +475,8 @@ export class Driver {
    */
   feed(input: Input, request?: string): void {
     if (!this.#stepping) this.#pauseDetector.check()
-    // A message that was fed after this input would show the peer to be up again.
+    // The peer's held messages go first. If they came after this input, the cores would take the
+    // peer to be up again.
     if (input.type === 'peer.lost' || input.type === 'peer.parted')
       this.#backgroundInbox.flush(input.peer)
     this.#inputs.add(input)
@@ -516,6 +537,7 @@ export class Driver {
     return !this.#isHeld && !this.#stepping && !this.#stopped
   }
 
+  /** Gives the cores all queued inputs, one step each, and executes the effects of each step. */
   #run(): void {
     if (!this.#mayStep || this.#network === undefined) return
     this.#stepping = true
@@ -660,6 +682,10 @@ export class Driver {
     if (inputs.length > 0) this.feed({ type: 'batch', inputs })
   }
 
+  /**
+   * Runs one handler. For an instance, the code of its class replaces the stub first, and may have
+   * to be fetched.
+   */
   #runHandler(effect: RunEffect, runner: HandlerRunner): FinishedInput | Promise<FinishedInput> {
     if (effect.type === 'sandbox.resume') return runner.run(effect, effect.resumption)
     const resolved = this.#init.classes?.().sources.resolve(effect.invocation) ?? effect.invocation
@@ -724,6 +750,7 @@ export class Driver {
   }
 }
 
+/** An empty input, which makes the Raft groups send and write (`#endIteration`). */
 const END_OF_ITERATION: Input = { type: 'batch', inputs: [] }
 
 const UNSENT: ClientResponse = {
@@ -733,6 +760,9 @@ const UNSENT: ClientResponse = {
 
 const UPKEEP: ReadonlySet<Message['type']> = new Set(['ping', 'pong', 'compare', 'sums'])
 
+/**
+ * Whether an idle node gets such inputs too: timers, pings, and the comparisons of anti-entropy.
+ */
 function isUpkeep(input: Input): boolean {
   if (input.type === 'message.received') return UPKEEP.has(input.message.type)
   return input === END_OF_ITERATION || input.type === 'time.reached' || input.type === 'node.load'
@@ -741,7 +771,10 @@ function isUpkeep(input: Input): boolean {
 /** Even the timers of an idle process are this late. */
 const TIMER_NOISE_MS = 2
 
-/** Shorter delays are normal on a node that works, and the timeouts allow for them. */
+/**
+ * A delay counts as lost time from this length on. Shorter ones are normal on a working node, and
+ * the timeouts allow for them.
+ */
 const LOST_MS = 20
 
 /** While a peer's answers are late, the node is told at most this often. */
@@ -752,7 +785,10 @@ const PEERS = 1_024
 /** More RPCs than a node has pending at a time. */
 const MAX_TRACKED_RPCS = 10_000
 
-/** A few iterations of the event loop, in which Node.js notices closed connections. */
+/**
+ * How long inputs are held after a pause: a few iterations of the event loop, in which Node.js
+ * notices closed connections.
+ */
 const HELD_MS = 20
 
 async function runWhenResolved(
@@ -766,6 +802,7 @@ async function runWhenResolved(
     : runner.run(effect, found)
 }
 
+/** Answers `placement.find`. */
 function closest(
   network: Network,
   { key, isFull, exact }: Effect & { type: 'placement.find' }

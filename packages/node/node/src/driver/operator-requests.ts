@@ -28,7 +28,10 @@ type AnswerOf<Type> = Extract<Answer, { type: Type }>
  */
 export type RepairReport = Extract<Effect, { type: 'operator.repaired' }>['report']
 
-/** Each request rejects with the HalleyError STOPPING if the node stops, or has stopped. */
+/**
+ * Each request but `handOver` rejects with the HalleyError STOPPING if the node stops, or has
+ * stopped.
+ */
 export class OperatorRequests {
   readonly #feed: (input: Input) => void
   readonly #order: (() => OrderOnDemand) | undefined
@@ -59,7 +62,11 @@ export class OperatorRequests {
     if (failure !== undefined) throw errorOf(failure)
   }
 
-  /** Resolves to the number of copies and memberships that the node could not hand over. */
+  /**
+   * Hands the node's copies and its memberships of Raft groups to other nodes, before it stops.
+   * Resolves to the number that it could not hand over.
+   * @param forGood the node is known not to come back
+   */
   handOver(forGood: boolean): Promise<number> {
     this.#feed({ type: 'placement.leave', forGood })
     return this.#left.promise
@@ -78,12 +85,16 @@ export class OperatorRequests {
       .report
   }
 
-  /** @param before what the last count found */
+  /**
+   * Counts the copies of all objects, together with the other nodes.
+   * @param before what the last count found
+   */
   async count(before?: CopyCount): Promise<CopyCount> {
     return (await this.#send<'operator.counted'>({ type: 'operator.count', before: before?.cells }))
       .count
   }
 
+  /** Gathers the records for one page of an export. */
   async collect(wanted: Collection): Promise<Collected> {
     return (await this.#send<'operator.collected'>({ type: 'operator.collect', wanted })).page
   }

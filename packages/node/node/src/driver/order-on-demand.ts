@@ -1,5 +1,5 @@
-// A visiting node starts without the core of ordered objects, because most never use one. This
-// loads it for the first request or message that needs it.
+// Loads the core of ordered objects (Raft) for the first request or message that needs it. A
+// visiting node starts without that core, because most such nodes never use an ordered object.
 
 import type { Failure } from '@halley/model'
 import type { Node } from '../cores/index.ts'

@@ -1,5 +1,6 @@
-// The problems of the cluster as a whole: missing nodes, and what a count of copies and a poll of
-// the Raft groups have found.
+// The findings (findings.ts) about the cluster as a whole: nodes that are down, peers with wrong
+// clocks, missing copies, and quorums that are threatened. health.ts adds them to its reports.
+// groups.ts has those about the Raft groups.
 
 import { someOf } from '@halley/basics'
 import { showDuration } from '@halley/model'
@@ -19,6 +20,7 @@ import type { Snapshot } from './snapshot.ts'
 import type { CopiesView } from './views.ts'
 
 /**
+ * A finding if nodes are down, or if fewer than N are up.
  * @param logged the nodes that the log has reported as down. The overlay may have forgotten them
  *   since
  */
@@ -38,7 +40,10 @@ export function nodeFindings(snapshot: Snapshot, logged: ReadonlySet<string>): F
   ]
 }
 
-/** @param wrong by how much the clocks of peers are ahead of those of most nodes */
+/**
+ * A finding for the peers that are up and have a wrong clock.
+ * @param wrong for each such peer, by how much its clock is ahead of those of most nodes
+ */
 export function peerClockFindings(
   { peers }: Pick<Snapshot, 'peers'>,
   wrong: ReadonlyMap<string, number>
@@ -54,6 +59,7 @@ export function peerClockFindings(
   return [{ kind: 'clock-off', nodes, message, remedy: SET_CLOCK }]
 }
 
+/** What a count of copies (copies.ts) has found: missing copies, and nodes that refuse writes. */
 export function copyFindings(snapshot: Snapshot, copies: CopiesView): Finding[] {
   const findings: Finding[] = []
   const common = { isDegraded: true, beforeStop: copiesText(copies) }

@@ -1,6 +1,6 @@
-// Debounces log messages. A condition is something that lasts, such as a node that is down or a
-// disk that refuses writes. It is reported when it begins and when it is over, and never in
-// between.
+// Debounces the log messages of event-monitor.ts. A condition is something that lasts, such as a
+// node that is down or a disk that refuses writes. It is reported when it begins and when it is
+// over, and never in between.
 //
 //   clear ──holds for `afterMs`──► reported: it begins ──over for a while──► reported: it is over
 //                                     ▲                       │
@@ -17,8 +17,11 @@ const LONGEST_WAIT_MS = 3_600_000
 export class DebouncedCondition {
   readonly #afterMs: Millis
   readonly #clearMs: Millis
+  /** How long the condition has to stay away before its end is reported. */
   #waitMs: Millis
+  /** When it began to hold. Undefined while it is clear. */
   #since: Millis | undefined
+  /** When a reported condition stopped holding. Undefined while it holds. */
   #overSince: Millis | undefined
   #endedAt = Number.NEGATIVE_INFINITY
   /** Whether the condition has begun, and is not over. */

@@ -1,6 +1,6 @@
-// Reports under-replication: the missing copies of objects, as numbers and as a sentence. The
-// numbers come from a count that the node makes with the other replicas
-// (dht/replication/src/repair/count-copies.ts).
+// Reports under-replication: the missing copies of objects. `Copies` makes a count together with
+// the other replicas (dht/replication/src/repair/count-copies.ts), `CountTimes` tells health.ts
+// when the next one is due, and the functions at the end put the result into words.
 //
 // A count compares cells, equal parts of the key space. `differing` is set for a cell whose keys
 // were listed one by one. `unknown` is the share of the keys that could not be compared, from 0
@@ -95,7 +95,10 @@ export class Copies {
       : [...this.#history.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
   }
 
-  /** Undefined if the number of missing copies is not falling. */
+  /**
+   * Estimates the time until no copy is missing, from how fast their number has fallen since its
+   * recent peak. Undefined if it is not falling.
+   */
   #timeLeft(): Millis | undefined {
     const max = Math.max(...this.#history.map(({ missing }) => missing))
     const first = this.#history.findLast(({ missing }) => missing === max)
@@ -128,8 +131,8 @@ const COUNT_SPACING_MS = 10_000
 const REST_FACTOR = 50
 
 /**
- * The time in which each of these nodes has its turn. It grows only up to twenty nodes, so that the
- * metrics of a large network stay useful.
+ * The time in which each of these nodes counts once, if their counts are `spacingMs` apart. It
+ * grows only up to twenty nodes, so that the metrics of a large network stay useful.
  */
 function turnOf(nodes: number, spacingMs: Millis): Millis {
   return Math.min(nodes, 20) * spacingMs
@@ -142,10 +145,11 @@ function turnOf(nodes: number, spacingMs: Millis): Millis {
  * work.
  */
 export class CountTimes {
-  /** Infinite during a count, unless a node comes or goes meanwhile. */
+  /** When the next count is due. Infinite during a count, unless a node comes or goes meanwhile. */
   #nextAt: Millis = Number.POSITIVE_INFINITY
+  /** How many copies this node had written when the last count began. */
   #writes = 0
-  /** Until when the last count holds if there are no writes. */
+  /** Until this time the last count stays valid, unless this node writes a copy. */
   #holdsUntil: Millis = 0
   /** A node that serves requests does not count before this time. */
   #restsUntil: Millis = 0
@@ -160,9 +164,9 @@ export class CountTimes {
   }
 
   /**
-   * Nodes that come and go may change the number of copies. All nodes see that at once, and each
-   * count asks all of them. So if there are many, and they have work to do, they spread their
-   * counts.
+   * Brings the next count forward, because a node has gone or returned. All nodes see that at once,
+   * and each count asks all of them. So if there are many nodes, and this one serves requests
+   * (`isWorking`), it adds a random delay.
    */
   changed(now: Millis, isWorking = false): void {
     const spreadMs =
@@ -173,8 +177,8 @@ export class CountTimes {
   }
 
   /**
-   * A join removes no copy. So among many nodes it starts no early count, or each join would make
-   * every node ask all others.
+   * A new node has joined. That removes no copy, so it brings the count forward only among few
+   * nodes. Among many, each join would make every node ask all others.
    */
   joined(now: Millis): void {
     if (this.#peers <= FEW_PEERS) this.changed(now)
@@ -199,8 +203,8 @@ export class CountTimes {
    * its time.
    */
   isResting(now: Millis): boolean {
-    // Among few nodes one more count costs little, and the metrics would otherwise show no shortage
-    // although a node is gone.
+    // Among few nodes, a node that has come or gone ends the rest. One more count costs little
+    // there, and the metrics would otherwise show no shortage although a node is gone.
     if (this.#isOutdated && this.#peers <= FEW_PEERS) return false
     return now < this.#restsUntil
   }
@@ -212,7 +216,10 @@ export class CountTimes {
     this.#nextAt = Number.POSITIVE_INFINITY
   }
 
-  /** @param peers how many other nodes are known */
+  /**
+   * Schedules the next count, when one has ended.
+   * @param peers how many other nodes are known
+   */
   ended(copies: Shortage, now: Millis, peers = 0, tookMs = 0): void {
     // Each peer's counts cost this node about as much as its own.
     this.#restsUntil = now + turnOf(peers + 1, Math.min(COUNT_SPACING_MS, REST_FACTOR * tookMs))

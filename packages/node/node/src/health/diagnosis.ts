@@ -1,6 +1,7 @@
-// Reads a snapshot of the node as an operator would: whether requests fail, why the node is alone,
-// and what to do. The log, `halley health` and the console all take their words from here, so that
-// they agree.
+// Helpers that answer an operator's questions about a snapshot of the node: whether enough nodes
+// are up for a quorum, why the node is alone, and what to do about missing nodes or copies. They
+// return numbers and sentences. The files that make findings (findings.ts lists them) and the log
+// (event-monitor.ts) share them, so that they give the same advice.
 import { MAX_NAMED, someOf } from '@halley/basics'
 import { isFullyReplicated } from './copies.ts'
 import { MAX_PEERS } from './groups-monitor.ts'
@@ -22,6 +23,7 @@ export function countUp({ peers, isVisitor }: QuorumView): number {
   return (isVisitor ? 0 : 1) + peers.filter(({ up }) => up).length
 }
 
+/** The ids of the peers that are known to be down. */
 export function downOf({ peers }: QuorumView): string[] {
   return peers.flatMap(({ id, up }) => (up === false ? id : []))
 }
@@ -119,7 +121,7 @@ export function remedyOf(snapshot: Snapshot): string | undefined {
 export interface Isolation {
   /** Why a node of the cluster has refused this one, or the other way round. */
   readonly refusal: string | undefined
-  /** What the last dial of each bootstrap address came to. */
+  /** The result of the last dial of each bootstrap address. */
   readonly bootstrap: ReadonlyMap<string, string>
   /**
    * The nodes in the address book. After a restart they are not among the peers until they answer.

@@ -1,5 +1,6 @@
 // Detects when the disk refuses writes, and when it accepts them again. Every write of the node
-// passes through here.
+// passes through here. A disk that hangs or is slow is detected by ../driver/disk/disk-watchdog.ts
+// instead.
 //
 //   accepts writes ──a write is refused──► refuses ──PROBE_MS──► a large probe
 //         ▲                                   ▲                     │      │
@@ -63,7 +64,10 @@ export class DiskHealth {
     this.#setAside = folder === undefined ? [] : setAsideFolders(folder)
   }
 
-  /** A sentence for each folder that was set aside, until the operator removes it. */
+  /**
+   * A sentence for each folder that an old release has set aside (../old-data/set-aside.ts), until
+   * the operator removes it.
+   */
   get warnings(): string[] {
     return this.#setAside.filter(existsSync).map(setAsideWarning)
   }

@@ -1,7 +1,8 @@
 // Writes the node's event log: which nodes are down or back, whether the disk accepts writes,
 // whether requests reach their quorums, which nodes join and leave, and when copies are repaired.
-// It takes snapshots of the node, and logs what has changed. A lasting condition is logged when it
-// begins and when it is over, and in between only if it spreads to another node (condition.ts).
+// At each check, health.ts passes it a snapshot of the node, and it logs what has changed. A
+// lasting condition is logged when it begins and when it is over, and in between only if it spreads
+// to another node (condition.ts).
 
 import { defined, type Millis } from '@halley/basics'
 import { showDuration } from '@halley/model'
@@ -61,7 +62,10 @@ const TOO_FEW_NODES = {
     'See which nodes are down or slow: "halley peers", "halley status". If all are up, look for a busy CPU or a full link'
 }
 
-/** One instance with long calls is enough for a timeout, while all nodes are well. */
+/**
+ * For failures without a missed quorum. All nodes may be well then: one instance with long calls is
+ * enough for a timeout.
+ */
 const TOO_SLOW = {
   message: 'requests fail, because an object is too busy, or its nodes do not answer in time',
   remedy:
@@ -92,16 +96,17 @@ const REPAIR: LoggedFinding = {
 
 interface Tracking extends Omit<LastingProblem, 'find' | 'isInDoubt'> {
   /**
-   * The condition is a counter that grows. It does not grow at each check, so its warning stays for
-   * CLEAR_MS.
+   * The condition is that a counter grows. A counter need not grow between every two checks, so the
+   * warning stays for CLEAR_MS after its last growth.
    */
   readonly isCounted?: boolean
 }
 
 export class EventMonitor {
   readonly #log: (event: UntimedEvent) => void
+  /** For each peer, the condition that it is down. */
   readonly #peers = new Map<string, DebouncedCondition>()
-  /** The peers that were reported as down, and are still missed. */
+  /** The peers that were reported as down, and have neither returned nor been replaced. */
   readonly #down = new Set<string>()
   /**
    * The peers of the last check, if none of them was down or had yet to be reported as back.
@@ -127,8 +132,8 @@ export class EventMonitor {
   }
 
   /**
-   * A sentence for each condition that holds. Only the log waits before it reports the end of one
-   * that comes and goes.
+   * A sentence for each condition that holds, by its name. A warning ends with its condition,
+   * although the log waits before it reports that end.
    */
   get warnings(): ReadonlyMap<string, string> {
     const down = [...this.#down]
@@ -174,6 +179,7 @@ export class EventMonitor {
     this.#counters = snapshot.counters
   }
 
+  /** Logs the peers that have joined, left, gone down or come back. */
   #checkPeers(snapshot: Snapshot, now: Millis): void {
     const { peers, isRing } = snapshot
     if (peers === this.#settledPeers) return
@@ -207,7 +213,8 @@ export class EventMonitor {
       this.#peers.delete(id)
 
     const up = countUp(snapshot)
-    // A node that the overlay has forgotten is missed only while no other can take its copies.
+    // A node that is no longer among the peers stops counting as down, in a ring at once, and in
+    // the overlay when N nodes are up, which can take its copies.
     if (isRing || up >= snapshot.quorum.n)
       for (const id of this.#down.difference(known)) this.#down.delete(id)
     this.#settledPeers = isSettled && this.#down.size === 0 ? peers : undefined
@@ -234,6 +241,7 @@ export class EventMonitor {
     log('node-up', back, `back after ${showDuration(awayMs)}`)
   }
 
+  /** Tracks the condition that requests fail, from the counters of failed ones. */
   #checkRequests(snapshot: Snapshot, now: Millis): void {
     const missing = quorumShortage(snapshot)
     const failed = this.#growth(FAILED_REQUESTS, snapshot)
@@ -263,6 +271,7 @@ export class EventMonitor {
     })
   }
 
+  /** Tracks the condition that many copies are being repaired. */
   #checkRepair(snapshot: Snapshot, now: Millis): void {
     const isRepairing = this.#growth(MOVED_COPIES, snapshot) >= REPAIR_THRESHOLD
     this.#track('repair', isRepairing ? REPAIR : undefined, now, {
@@ -274,7 +283,10 @@ export class EventMonitor {
     })
   }
 
-  /** A counter's help text says what it counts, and then what to do. */
+  /**
+   * Tracks the condition that a fault counter grows. The words come from its help text, whose first
+   * sentence says what it counts, and the rest what to do.
+   */
   #checkCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
     const isGrowing = this.#growth([name], snapshot) > 0
     if (!isGrowing && !this.#conditions.has(name)) return

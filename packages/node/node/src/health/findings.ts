@@ -1,10 +1,17 @@
-// A node's problems are one list of findings. The status, the health and the readiness are all
-// derived from that list here, so they agree.
+// Turns a list of findings into the fields of a report. A finding is one problem, with the sentence
+// that each field shows for it. health.ts collects the list, and derives the status,
+// `halley health` and the readiness from it with these functions, so that they agree.
 //
-//   lasting-problems.ts   those that a snapshot shows, and that the log reports too. A new kind
-//                         usually belongs there
-//   cluster-problems.ts   missing nodes, copies and members of groups
-//   part-problems.ts      those that the network, the disk and other parts keep track of themselves
+// This file detects nothing. The findings, and so the warnings of `halley health`, come from:
+//
+//   lasting-problems.ts   what one snapshot of the node shows, and the log reports too. A new kind
+//                         usually belongs there. It includes stall-problems.ts
+//   cluster-problems.ts   missing nodes and copies, threatened quorums, wrong clocks of peers
+//   groups.ts             Raft groups that lack members or a leader
+//   part-problems.ts      what the network, the disk and other parts keep track of themselves
+//   event-monitor.ts      fault counters that have grown lately (`growing`)
+//
+// diagnosis.ts has the arithmetic and the advice that several of these share.
 import type { HealthProblem } from './problems.ts'
 
 /** The fields that list sentences. `unready` becomes the `reasons` of the readiness. */
@@ -33,11 +40,15 @@ export interface Finding extends Readonly<Partial<Record<Field, string | undefin
   readonly repeats?: readonly string[]
 }
 
+/** The sentences that the findings contribute to one field, without duplicates. */
 export function sentencesOf(findings: readonly Finding[], field: Field): string[] {
   return [...new Set(findings.flatMap((finding) => finding[field] ?? []))]
 }
 
-/** @param commonRemedy what to do about missing nodes or copies */
+/**
+ * The field `problems` of a report.
+ * @param commonRemedy what to do about missing nodes or copies (`remedyOf`, in diagnosis.ts)
+ */
 export function problemsOf(
   findings: readonly Finding[],
   self: string,

@@ -1,7 +1,8 @@
 // Decides when a node polls the status of all Raft groups, and keeps the result for metrics and
-// warnings. That includes the groups of which this node is no member.
+// warnings. That includes the groups of which this node is no member. health.ts makes the poll, and
+// groups.ts judges it for `halley health`.
 //
-// A status poll unquiesces idle groups, so a scrape of the metrics never starts one, and a healthy
+// A status poll wakes idle groups, so a scrape of the metrics never starts one, and a healthy
 // cluster is not polled. A group loses its majority only when nodes go. So the node polls when a
 // peer has come or gone, and repeats that while some group does not serve.
 //
@@ -45,6 +46,7 @@ export class GroupsMonitor {
   /** The peers at the last check, and those of them that were up. */
   #seen: Snapshot['peers'] | undefined
   #peers = new Set<string>()
+  /** When the peers last changed in a way that calls for a poll. */
   #changedAt = Number.NEGATIVE_INFINITY
   #firstCheckAt: Millis | undefined
   readonly #jitter: number
@@ -83,8 +85,8 @@ export class GroupsMonitor {
       const missing = gone.union(
         new Set(peers.filter(({ up }) => up === false).map(({ id }) => id))
       )
-      // Peers that know of groups say so when they connect, so a node without groups has nothing to
-      // find out.
+      // Among many peers, a change matters only if more nodes are missing than a group survives. A
+      // node that knows of no groups ignores it: peers that know of some say so when they connect.
       const mayHaveCostMajority =
         hasGroups && gone.size > 0 && missing.size > failuresSurvived(quorum?.n ?? 1)
       if (peers.length <= FEW_PEERS ? hasChanged : mayHaveCostMajority) this.#changedAt = now

@@ -1,5 +1,6 @@
 // Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and
-// would keep it if one more node stopped.
+// would keep it if one more node stopped. `judgeGroups` reads the result of a status poll, and
+// `groupFindings` turns its verdict into a finding (findings.ts).
 
 import { defined, someOf } from '@halley/basics'
 import type { GroupMember, GroupView } from '../cores/index.ts'
@@ -22,7 +23,8 @@ export interface GroupsVerdict {
 }
 
 /**
- * @param isDown this node may have noticed a stop sooner than a group's leader
+ * @param isDown whether this node considers a member down. It may have noticed a stop sooner than
+ *   the group's leader
  * @param n how many members a group should have
  */
 export function judgeGroups(
@@ -45,8 +47,8 @@ export function judgeGroups(
   )
   const nodes = [...absent]
   const lost = groups.filter(({ state }) => state === 'lost')
-  // Only a leader knows which members have caught up. Followers still name it for a moment after it
-  // has gone.
+  // A group whose leader is down counts as electing: its followers still name that leader for a
+  // moment, and only a leader knows which members have caught up.
   const waiting = groups.filter(
     (group) =>
       group.state === 'electing' ||
@@ -60,7 +62,8 @@ export function judgeGroups(
     ({ members, outgoing = members }) => Math.min(spareMembers(members), spareMembers(outgoing)) < 1
   )
 
-  // A group reports its loss only after some seconds.
+  // A group reports its loss only after some seconds. So it also counts as lost if half of its
+  // members are down.
   const stuck = groups.filter(
     ({ state, members }) =>
       state === 'lost' ||

@@ -1,4 +1,5 @@
-// The time of the health checks. The test network runs the same checks in simulated time.
+// The clocks and timers of the health checks (health.ts), as an interface, so that the test network
+// can run the same checks in simulated time.
 import { setTimeout } from 'node:timers/promises'
 import type { Millis } from '@halley/basics'
 import { every, wallMs } from '@halley/clock'

@@ -1,14 +1,23 @@
-// Health checks of a running node. They run for the log (event-monitor.ts) while anything happens,
-// and whenever a load balancer or an operator asks. Each check takes a `Snapshot` of the node, and
-// passes it to parts that keep the state between checks:
+// Runs the health checks of a node, and builds its reports. Start reading this folder here.
 //
-//   #monitor   logs what has changed since the last snapshot, and keeps a warning for each lasting
-//              condition
-//   #groups    decides when to poll the status of all Raft groups, and keeps the result
+//   halley health     GET /v1/health ──► `view`, which first counts copies and polls the groups
+//   halley status     the getter `status`, from what the node knows without asking others
+//   a load balancer   `readiness`
+//   the log           `#check`, every 2 s while anything happens
 //
-// `#countSchedule` decides when to count the missing copies. `disk` and `refusals` know whether
-// this node's disk, or other nodes, refuse writes. Every report is derived from a list of findings
-// (findings.ts).
+// Each of them takes a `Snapshot` of the node (snapshot.ts). For a report, the files
+// `*-problems.ts` and groups.ts turn the snapshot into a list of findings, and findings.ts derives
+// the warnings and the other fields from that list. These parts keep state between checks:
+//
+//   #monitor         logs what has changed since the last snapshot, and knows which problems have
+//                    lasted long enough for a warning (event-monitor.ts)
+//   #groups          decides when to poll the status of all Raft groups, and keeps the result
+//                    (groups-monitor.ts)
+//   #countSchedule   decides when to count the missing copies (copies.ts)
+//   disk, refusals   know whether this node's disk, or other nodes, refuse writes
+//
+// peer-faults.ts, refused-entries.ts and request-tracer.ts only write lines to the log. They take
+// no part in the reports.
 
 import { defined, type Millis } from '@halley/basics'
 import type { LoadMeter } from '@halley/clock'
@@ -49,8 +58,8 @@ import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness, Status
 
 const CHECK_MS = 2_000
 /**
- * The checks stop when nothing has happened for this long. Then one runs at this interval, because
- * counts of copies fall due without an event.
+ * When nothing has happened for this long, the checks slow down from CHECK_MS to this interval.
+ * They cannot stop, because counts of copies fall due without an event.
  */
 const REST_MS = 20_000
 
@@ -69,8 +78,8 @@ const PROBED_WITHIN_MS = 60_000
 const DRAIN_MS = 10_000
 
 /**
- * What the checks and the status read of the network. A node of the test network has no more of
- * one.
+ * The part of the network that the checks and the status read. It is all that a node of the test
+ * network provides.
  */
 export type ObservedNetwork = Omit<Network, 'send' | 'closest' | 'learn' | 'neighbours' | 'stop'>
 
@@ -79,6 +88,7 @@ export type ObservedDisk = Pick<
   'refusal' | 'warnings' | 'space' | 'copiesWritten' | 'tryAgain'
 >
 
+/** The parts of the node that the checks read. They exist only once the node has started. */
 interface MonitoredNode {
   readonly node: Node
   readonly network: ObservedNetwork
@@ -98,8 +108,8 @@ interface MonitoredNode {
   readonly hasSetAside?: () => boolean
   readonly addressBook: Pick<AddressBook, 'nodes'>
   /**
-   * Takes a function to call whenever the node does more than its upkeep. If absent, the checks
-   * never rest.
+   * Registers a function to call whenever the node does more than an idle one would. If absent, the
+   * checks never slow down.
    */
   readonly watch?: (onActivity: () => void) => void
   readonly requests: Pick<OperatorRequests, 'survey' | 'surveyInBackground'>
@@ -133,8 +143,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       }
     | undefined
   /**
-   * The peers of the last snapshot. The same array is used while they are unchanged, which lets the
-   * monitors skip them.
+   * The peers of the last snapshot, and the list that they were made from (`of`). The same array is
+   * used while they are unchanged, which lets the monitors skip them.
    */
   #seen: { readonly of: unknown; readonly peers: readonly SeenPeer[] } | undefined
   #checks: { readonly everyMs: Millis; readonly stop: () => void } | undefined
@@ -193,8 +203,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       return { warnings: sentencesOf(this.#partFindings(), 'warning'), problems: [] }
     const snapshot = this.#snapshotOf(monitored)
     const findings = this.#findings(monitored, snapshot, new Set(this.#monitor.warnings.keys()))
-    // The last count may be older than a node's failure, so it cannot show that the node was
-    // replaced.
+    // A count that found all copies is ignored. It may be older than a node's failure, so it cannot
+    // show that other nodes have taken that node's place.
     const copies = snapshot.copies?.short.length === 0 ? undefined : snapshot.copies
     return {
       warnings: sentencesOf(findings, 'warning'),
@@ -213,7 +223,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     return this.#monitored?.copies.last
   }
 
-  /** The parts of the status that cover ordered objects. */
+  /**
+   * The parts of the status that show the use of budgets and storage, and the state of the Raft
+   * groups.
+   */
   usageOf(node: Node): { readonly budgets: BudgetsView; readonly groups?: GroupsView } {
     const plain = node.budgets(this.clock.steady())
     if (node.groups === undefined) return { budgets: plain }
@@ -253,8 +266,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const refusing = copies.refusing?.map((one) => one.node) ?? []
     if (snapshot.disk !== undefined || logged.has('storageFull')) refusing.push(network.self)
     const isLeaderless = logged.has('groups') && this.#groups.unavailable > 0
-    // The count and the poll replace what the log knows of copies and groups. Refused keys are a
-    // warning at once.
+    // The names are those of LASTING_PROBLEMS. `copies` and `groups` get no warning from the log,
+    // because the fresh count and poll replace them. `homes` (keys that are refused) gets one at
+    // once, however briefly it has lasted.
     const warned = logged.difference(new Set(['copies', 'groups'])).add('homes')
     const findings = [
       ...copyFindings(snapshot, copies),
@@ -281,7 +295,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       beforeStop: sentencesOf(findings, 'beforeStop'),
       warnings: sentencesOf(findings, 'warning'),
       problems: problemsOf(findings, network.self, remedy),
-      // The count has made the other nodes report theirs.
+      // During the count, the other nodes have reported their stuck objects too.
       ...stuckNotices(node.stuckObjects(monitored.copies.begunAt), { withKeys: true })
     }
   }
@@ -312,7 +326,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
 
   // ── findings ──
 
-  /** @param warned the lasting problems that get a warning */
+  /**
+   * All findings that need no request to another node.
+   * @param warned the names of the entries of LASTING_PROBLEMS that get a warning
+   */
   #findings(monitored: MonitoredNode, snapshot: Snapshot, warned: ReadonlySet<string>): Finding[] {
     return nodeFindings(snapshot, this.#monitor.down).concat(
       this.#probedFindings(monitored, snapshot, warned),
@@ -339,6 +356,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     ]
   }
 
+  /** Why the node is connected to no peer. Undefined if it has one, or is meant to run alone. */
   #isolation(monitored: MonitoredNode): Finding | undefined {
     const { network, addressBook } = monitored
     if (network.peers().some(({ connected }) => connected)) return undefined
@@ -364,11 +382,16 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     this.#checks = { everyMs, stop }
   }
 
+  /** Returns to frequent checks. */
   #wake(): void {
     this.#quietChecks = 0
     if (this.#checks?.everyMs === REST_MS) this.#checkEvery(CHECK_MS)
   }
 
+  /**
+   * One periodic check: updates the log, probes a disk that refuses writes, and asks other nodes if
+   * that is due.
+   */
   #check(monitored: MonitoredNode): void {
     const now = this.clock.steady()
     this.#storageUsed = monitored.node.storageUsed(now)
@@ -388,8 +411,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups)
     )
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
-    // For a count, a visiting node would dial every home that its lookups have asked. It does so
-    // only to see whether a shortage has ended.
+    // A count would make a visiting node dial every home whose connection is idle. So that node
+    // counts only to see whether a shortage of copies has ended.
     const isShort = snapshot.copies !== undefined && snapshot.copies.short.length > 0
     if (snapshot.isVisitor && !isShort && this.#homes?.all.some(({ idle }) => idle)) return
     if (monitored.node.isServing && this.#countSchedule.isResting(now)) return
@@ -410,6 +433,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     this.#countSchedule.ended(counted, this.clock.steady(), network.peers().length, copies.tookMs)
   }
 
+  /** The peers that store, whether each is up, and the quorum that they have to meet. */
   #quorumView({ node, network, quorum }: MonitoredNode): QuorumView {
     const { membership } = node
     const { revision } = network
@@ -426,8 +450,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       ({ id, status }) => status === 'joined' && id !== network.self
     )
     const listed = members ?? all
-    // The core suspects a peer whose disk hangs whenever a write times out, and trusts it at the
-    // next ping. The reports must not flap with that.
+    // A connected peer whose disk hangs counts as up. The core considers it down whenever a write
+    // times out, and up again at the next ping, and the reports must not flap with that.
     const isDown = (id: string): boolean =>
       node.isDown(id) && !(connected.has(id) && node.stalls.of(id) === 'disk')
     const isCurrent = ({ id, up }: SeenPeer): boolean => isDown(id) === (up === false)

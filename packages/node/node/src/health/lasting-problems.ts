@@ -1,5 +1,8 @@
-// The problems that a snapshot of the node shows. One entry in LASTING_PROBLEMS puts a kind into
-// the log, the status, `halley health` and the console, and with `unready` into the probes. Each
+// The findings (findings.ts) that one snapshot of the node shows, such as a full disk or a lost
+// quorum. They are "lasting" because the log reports when each begins and ends (event-monitor.ts).
+//
+// One entry in LASTING_PROBLEMS puts a kind into the log, the status, `halley health` and the
+// console. If its finding has `unready`, load balancers are told to avoid the node as well. Each
 // report looks at a fresh snapshot, so a problem ends with its cause.
 
 import type { Millis } from '@halley/basics'
@@ -34,7 +37,9 @@ const OVERLOAD_WAIT_MS = 1_000
 /** The share of the storage limit from which the node warns. */
 const NEARLY_FULL = 0.9
 
-/** Its kind is the event in the log, and its message is the warning. */
+/**
+ * A finding that is also logged. Its kind is the event in the log, and its message is the warning.
+ */
 export interface LoggedFinding extends Omit<Finding, 'warning'> {
   readonly cause?: string
   readonly details?: Readonly<Record<string, unknown>>
@@ -42,8 +47,8 @@ export interface LoggedFinding extends Omit<Finding, 'warning'> {
 
 export interface LastingProblem {
   /**
-   * The log and the warnings report it once it has lasted this long. Its effects count at once.
-   * Default: 0.
+   * The log and the warnings report it once it has lasted this long. Its effects, such as
+   * `unready`, count at once. Default: 0.
    */
   readonly afterMs?: Millis
   readonly find: (snapshot: Snapshot) => LoggedFinding | undefined
@@ -113,7 +118,7 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
   slowDisks: {
     isPerNode: true,
     find: slowDisks,
-    // A node reports only its worst symptom.
+    // A node reports only its worst symptom, so a disk that hangs may still be slow as well.
     isInDoubt: ({ symptoms }) => symptoms?.disk !== undefined,
     ends: (lasted) => ({ event: 'disk-fast', message: `no disk is slow any more, after ${lasted}` })
   },
@@ -275,7 +280,7 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
   },
 
   copies: {
-    // A count takes a home that does not answer for complete.
+    // A count assumes that a home which does not answer has its copies, so it may miss a shortage.
     isInDoubt: ({ copies }) => copies !== undefined && copies.unknown > 0,
     afterMs: STARTUP_MS,
     find(snapshot) {
@@ -312,7 +317,11 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
   }
 }
 
-/** @param warned the names of the entries that have lasted long enough for a warning */
+/**
+ * The findings of all entries. A problem that is too new for a warning is included only if it has
+ * effects.
+ * @param warned the names of the entries that have lasted long enough for a warning
+ */
 export function lastingFindings(
   snapshot: Snapshot,
   warned: Pick<ReadonlySet<string>, 'has'>

@@ -1,5 +1,6 @@
-// The problems that parts of the node keep track of themselves, such as the network. Each report
-// asks the parts again, so nothing is kept here.
+// The findings (findings.ts) that parts of the node keep track of themselves: the network, the
+// disk, the identity provider and the classes. health.ts asks the parts again for each report, so
+// nothing is kept here.
 
 import { MAX_NAMED, someOf } from '@halley/basics'
 import { bareKey } from '@halley/model'
@@ -43,6 +44,7 @@ const REMEDIES = {
   'class-migrating': 'Wait for the migrations, and deploy fixed code if they fail'
 }
 
+/** A finding for each sentence that a part reports. */
 export function warningFindings(
   kind: keyof typeof REMEDIES,
   warnings: string | readonly string[] = []
@@ -52,6 +54,7 @@ export function warningFindings(
     .map((warning) => ({ kind, message: warning, remedy: REMEDIES[kind], warning }))
 }
 
+/** @param lost the keys whose only copy the disk has damaged */
 export function lossFindings(lost: ReadonlySet<string>): Finding[] {
   if (lost.size === 0) return []
   const keys = [...lost].map((key) => JSON.stringify(bareKey(key)))
@@ -69,7 +72,10 @@ export function portFindings({ closedUdpPort, takenUdpPorts = [] }: Connections)
   return [{ kind: 'udp-port-closed', message, remedy, warning: `${message}: open that port` }]
 }
 
-/** The peers that this node has refused, and whether it is the odd one out itself. */
+/**
+ * A finding for each peer that this node has refused. If it is this node that does not fit into the
+ * cluster (`misfit`), one of the findings makes it unready.
+ */
 export function mismatchFindings(network: Connections): Finding[] {
   const misfit = network.cluster?.().misfit
   const unready = `the node does not fit into its cluster: ${misfit}`

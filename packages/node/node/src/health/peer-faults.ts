@@ -41,6 +41,7 @@ export function nameLog(log: Log, now: () => number): (failure: Error) => void {
   }))
 }
 
+/** Returns a function that logs an error, and then only counts further ones for QUIET_MS. */
 function throttled<Failure extends Error & { readonly code?: string; readonly details?: object }>(
   log: Log,
   now: () => number,

@@ -1,5 +1,6 @@
-// The problems that a node reports, and how the command and the console read them. This file has no
-// imports, because the console's page loads it.
+// The public form of a report's problems and notices, and the functions with which `halley health`
+// and the console sort them for display. findings.ts builds the problems. This file has no imports,
+// because the console's page loads it.
 
 /**
  * Something that an operator should know. A node lists each problem once, for as long as it lasts.

@@ -1,5 +1,5 @@
-// Tracks which other nodes refuse writes, so that `halley health` can name them. It works on the
-// messages that arrive, outside the node's state machines.
+// Tracks which other nodes refuse writes, so that `halley health` can name them. The driver shows
+// it each message that arrives, outside the node's state machines.
 //
 // A node whose disk refuses writes sends a notice whenever it is asked to compare copies, as
 // happens in every count of copies (copies.ts). The notice is a `failed` message with the id 0. No
@@ -27,6 +27,7 @@ const CAUSES = new Map([
 ])
 
 interface Refusal extends RefusingNode {
+  /** When the node last refused a write, or sent a notice. */
   readonly at: Millis
   /** When the node last sent a notice. */
   readonly noticeAt: Millis
@@ -59,8 +60,8 @@ export class Refusals {
   }
 
   /**
-   * The nodes that refuse writes, at the end of a count. Earlier refusals of all others are
-   * forgotten.
+   * The nodes that refuse writes, at the end of a count: those that have sent a notice during the
+   * count, and those that have refused earlier and lack copies. All other refusals are forgotten.
    *
    * @param since when the count began
    * @param lacking the nodes that are up and lack copies

@@ -67,9 +67,12 @@ export class RequestTracer {
   readonly #log: (event: UntimedEvent) => void
   /** Inputs that belong to traced requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
-  /** RPCs that this node has sent for such requests, by node and id. */
+  /**
+   * For each RPC that this node has sent for a traced request, that request. See `nameOf` for the
+   * keys.
+   */
   readonly #sentRpcs = new LruMap<string, string>(MAX_TRACKED_RPCS)
-  /** RPCs that it has received for them. */
+  /** The RPCs of traced requests that this node has received and not yet answered. */
   readonly #receivedRpcs = new LruMap<string, TracedRpc>(MAX_TRACKED_RPCS)
   readonly #traced = new TokenBucket(TRACED_RATE)
   readonly #failed = new TokenBucket(FAILED_RATE)

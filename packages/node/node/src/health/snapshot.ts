@@ -19,6 +19,7 @@ export interface Snapshot {
   readonly quorum: Quorum
   /** Whether only the homes of a key count towards its quorums. */
   readonly isStrict?: boolean | undefined
+  /** Why this node's disk refuses writes. Undefined if it accepts them. */
   readonly disk: DiskRefusal | undefined
   /** This node's id. */
   readonly self?: string
@@ -40,7 +41,7 @@ export interface Snapshot {
   readonly clockAheadMs: Millis
   /** The wall clock. Default: the machine's. */
   readonly wall?: Millis
-  /** Those that are 0 may be absent. */
+  /** The node's counters, by name. Those that are 0 may be absent. */
   readonly counters: Readonly<Record<string, number>>
   /** The result of the last count of missing copies (copies.ts). */
   readonly copies: CopiesView | undefined
@@ -60,7 +61,9 @@ export interface Snapshot {
 
 export interface SeenPeer {
   readonly id: string
-  /** Undefined if there is no connection, and nobody has needed one so far. */
+  /**
+   * Whether the peer is up. Undefined if there is no connection, and nobody has needed one so far.
+   */
   readonly up: boolean | undefined
   readonly connected: boolean
 }

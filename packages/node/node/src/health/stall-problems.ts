@@ -1,6 +1,7 @@
-// The problems of nodes that answer, but cannot do their work or are slow at it
-// (dht/request-path/src/stalls.ts). Their peers report them too. Any storing peer can claim a
-// stall, so its claim weighs no more than its absence would.
+// The findings about stalls, for lasting-problems.ts. A node stalls if it still answers, but its
+// disk hangs or is slow, or its sandbox is silent (dht/request-path/src/stalls.ts). Nodes tell
+// their peers, so these report the stall too. Any storing peer can claim a stall, so a claim never
+// has a worse effect on the report than that peer's absence would.
 import { someOf } from '@halley/basics'
 import {
   countUp,

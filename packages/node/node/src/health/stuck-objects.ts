@@ -1,4 +1,5 @@
-// The notices about stuck objects: one for each kind, however many objects and nodes there are.
+// Builds the `notices` of the status and the health. They are about stuck objects, such as those
+// whose merge keeps failing: one notice for each kind, however many objects and nodes there are.
 // They are not listed as problems, because an author's mistake is no fault of the cluster. Their
 // sentences have no keys, which not everybody who monitors a node may see.
 

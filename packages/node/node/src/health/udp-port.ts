@@ -1,4 +1,5 @@
-// What a node tells its operator when another program has its UDP port.
+// The findings and log lines about UDP: another program has the node's UDP port, or the node cannot
+// punch holes through NAT.
 import type { UntimedEvent } from './event-monitor.ts'
 import type { Finding } from './findings.ts'
 

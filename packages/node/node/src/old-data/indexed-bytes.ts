@@ -7,8 +7,8 @@ import { markOf } from '../driver/disk/disk-index.ts'
 import { isDamage } from '../driver/disk/notes.ts'
 
 /**
- * Undefined if the bytes follow from the record, or the entry is damaged. The next write replaces
- * that.
+ * The bytes that the copy's index entry has charged to each account. Undefined if they can be
+ * computed from the record. Also undefined if the entry is damaged; the next write replaces it.
  */
 export function indexedBytes(
   storage: Storage,

@@ -1,4 +1,5 @@
-// Earlier releases stored a node's port only in its own address in the ring.
+// Finds the port that a node had under an earlier release, so that it listens there again. Those
+// releases stored the port only as part of the node's own address in the ring's member list.
 import type { Membership } from '@halley/model'
 
 /** This node's former port. */

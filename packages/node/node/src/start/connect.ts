@@ -58,8 +58,9 @@ export async function connect(
   const newcomer = standing && new NewcomerNote(opened.storage, countHeld() === 0)
   const role = {
     stores: !settings.isVisitor,
-    // Only the answer to its first greeting may show that the network is open. A private cluster
-    // lets no newcomer wait.
+    // A node without a required secret calls itself a newcomer even if its cluster seems private,
+    // because only the answer to its first greeting may show that the network is open. That does no
+    // harm, since a private cluster has no probation.
     isNewcomer: () => newcomer?.isSet === true && !settings.isClosed,
     isEstablished: () => standing?.isEstablished === true,
     isLate: () => standing?.isLate === true

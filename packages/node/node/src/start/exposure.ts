@@ -76,8 +76,8 @@ function threatTo({ [SERVERS]: servers = [], jwtKeys, placement }: Exposure): st
 }
 
 /**
- * How strangers reach the node. One that only dials is reached over that connection, and through
- * relays.
+ * How strangers can reach the node, as words for the message. Undefined if they cannot. A node that
+ * only dials counts too: it is reached over that connection, and through relays.
  */
 function wayIn(options: Exposure, remembered: readonly string[]): string | undefined {
   const { listen, announce, bootstrap, mdns } = options

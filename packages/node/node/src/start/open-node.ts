@@ -67,8 +67,8 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   health.provider = provider
   const unwatched = await storageOf(options, identity, health).catch(
     async (error: { code?: string }) => {
-      // The key that this start has saved is not the database's, and would keep the right one from
-      // being accepted.
+      // The database belongs to another node, so remove the key file that this start has just
+      // created. It would keep the right key from being accepted.
       if (data !== undefined && !hadKey && error.code === 'FOLDER_OF_ANOTHER_NODE')
         await rm(join(data, 'identity.key'))
       throw error
@@ -160,7 +160,10 @@ async function providerOf(
   return Provider.open(options, log)
 }
 
-/** "Any address" and "any port" mean something only to a listener. */
+/**
+ * Matches "any address" (0.0.0.0, ::) and "any port" (0). A node can listen on these, but no peer
+ * can dial them.
+ */
 const UNDIALABLE = /^\s*\/ip(4\/0\.0\.0\.0|6\/::)\/|\/tcp\/0(\/|\s*$)/
 
 const ANNOUNCE_UNDIALABLE = {

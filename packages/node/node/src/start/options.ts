@@ -152,7 +152,10 @@ const TUNING_NAMES = Object.entries(NODE_DEFAULTS).flatMap(([name, value]) =>
   typeof value === 'number' ? name : []
 )
 
-/** @throws HalleyError PLACEMENT_INVALID, TUNING_INVALID; ModelError QUORUM_INVALID */
+/**
+ * Checks the options of createNode, and builds those of the cores from them.
+ * @throws HalleyError PLACEMENT_INVALID, TUNING_INVALID; ModelError QUORUM_INVALID
+ */
 export function nodeOptions(options: CreateNodeOptions): NodeOptions {
   const { n, r, w, tuning = {} } = options
   for (const [name, value] of Object.entries(tuning)) {
@@ -180,7 +183,7 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
     placement: placementOf(options),
     strict: options.strict === true,
     isVisitor: options.visitor === true,
-    // An operator lowers it to spare a slow or metered line.
+    // An operator lowers `transfersAtOnce` to spare a slow or metered line.
     isRepairCapped: transfersAtOnce < NODE_DEFAULTS.transfersAtOnce,
     ...(isClosed(options) ? { isClosed: true } : {})
   }
@@ -234,7 +237,7 @@ export function isConfined(address: string): boolean {
 }
 
 /**
- * Whether the address is on this machine. One of libp2p's memory transport is even in this process.
+ * Whether the address is on this machine: on loopback, or of libp2p's in-process memory transport.
  */
 export function isLoopback(address: string): boolean {
   return /^\/(ip4\/127\.|ip6\/::1\/|memory\/)/.test(address)

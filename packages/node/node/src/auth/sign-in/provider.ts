@@ -141,6 +141,7 @@ export class Provider implements SignIn {
     return verifying
   }
 
+  /** Verifies a JWT. If no known key has signed it, reads the key set again and tries once more. */
   async #verify(jwt: string, isRefreshed = false): Promise<Verified> {
     if (typeof jwt !== 'string' || jwt.length > JWT_CHARACTERS)
       throw invalid(`it has to be text of at most ${JWT_CHARACTERS} characters`)

@@ -1,10 +1,9 @@
 // Cache of onGet results.
 //
 // A result is cached if the sandbox reports that the handler read neither the clock nor coordinates
-// nor randomness, and if the object did not change. The caller checks the first
-// (`outcome.repeatable`, in handlers/translate-outcome.ts), and `isCacheable` the second. An
-// identical get is then answered from the cache in under 1 µs; running the handler takes about
-// 20 µs.
+// nor randomness, and if the object did not change. ../handlers/translate-outcome.ts checks the
+// first condition (`outcome.repeatable`), and `isCacheable` the second. An identical get is then
+// answered from the cache in under 1 µs; running the handler takes about 20 µs.
 //
 // Gets are identical if all that the handler could read is equal, byte for byte: code, state,
 // `local`, caller, payload, key and node. So no object can be made to answer for another. A get

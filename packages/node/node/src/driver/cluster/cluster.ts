@@ -1,6 +1,7 @@
-// The node's cluster settings: the operator's options, and the stored cluster id.
-// packages/dht/network/src/cluster decides who belongs to the cluster. The id is stored as a note,
-// a named text in the database.
+// Gives the network what it needs to know about the node's cluster: the operator's options, such as
+// name and secrets, and the cluster id that the node has stored. packages/dht/network/src/cluster
+// decides who belongs to the cluster. This file stores the id, as a note (../disk/notes.ts), and
+// tells the cores when it changes.
 
 import { setTimeout } from 'node:timers/promises'
 import { HalleyError } from '@halley/local-client'
@@ -60,6 +61,7 @@ export interface ClusterInit {
   readonly storage: Storage
   readonly health: { readonly disk: DiskHealth }
   readonly addressBook: AddressBook
+  /** The stored member list, if the node has been in a ring. */
   readonly storedRing: Membership | undefined
   /** Called with what the node knows of its cluster's id, at the start and after each change. */
   readonly onKept: (kept: StoredCluster) => void
@@ -67,7 +69,7 @@ export interface ClusterInit {
   /** Gives the cores an input. They take none before `started`. */
   readonly feed: (input: Input) => void
   readonly started: Promise<void>
-  /** Strangers can reach the node through this peer. */
+  /** Called if strangers turn out to reach the node through this peer. */
   readonly onExposed: (peer: string) => void
   /** Called if the disk refuses to store the cluster's id. The node keeps running. */
   readonly onUnwritten: () => void
@@ -94,7 +96,8 @@ export async function clusterOptions(init: ClusterInit) {
     if (last.id !== undefined && next.id !== last.id) {
       const wasEmpty = isEmpty()
       init.feed({ type: 'cluster.rejoined', wasEmpty })
-      // A cluster without an id merely gets one, and stays the same.
+      // After NO_CLUSTER_ID the groups stay: such a cluster merely gets an id, and is still the
+      // same cluster.
       if (wasEmpty && last.id !== NO_CLUSTER_ID)
         abandoning ??= abandonGroups(init).finally(() => (abandoning = undefined))
     }
@@ -104,8 +107,8 @@ export async function clusterOptions(init: ClusterInit) {
     if (abandoning !== undefined) await abandoning
     if (!(await tryWrite(storage, [noteChange(NOTE, JSON.stringify(last))]))) init.onUnwritten()
   }
-  // Stored before the address book gets its first entry: from then on, a folder without this note
-  // has NO_CLUSTER_ID.
+  // The note has to be stored before the address book gets its first entry. A folder with addresses
+  // but without the note would count as NO_CLUSTER_ID (`unknownCluster`).
   await keep(kept)
   return {
     kept,
@@ -146,6 +149,10 @@ async function abandonGroups({ storage, feed, started, onUnwritten }: ClusterIni
   }
 }
 
+/**
+ * For a node without a required secret: whether other machines can reach it, and how the network
+ * judges the addresses of its peers.
+ */
 function exposureOf({ options: { listen = [], announce = [] }, onExposed }: ClusterInit) {
   return {
     isExposed: ![...listen, ...announce].every(isConfined),
@@ -205,14 +212,20 @@ export async function forgetMaker(storage: Storage, self: string): Promise<void>
   if (maker === self) await writeNote(storage, NOTE, JSON.stringify(kept))
 }
 
-/** A data folder may have addresses of other nodes, but no cluster id. */
+/**
+ * The cluster of a data folder that has no stored id. If the folder knows other nodes, it belongs
+ * to their cluster, whose id is NO_CLUSTER_ID. Otherwise it has none yet.
+ */
 function unknownCluster(knowsOthers: boolean): StoredCluster {
   return knowsOthers
     ? { id: NO_CLUSTER_ID, former: [], isShared: true }
     : { former: [], isShared: false }
 }
 
-/** @throws HalleyError CLUSTER_INVALID */
+/**
+ * The cluster's name and secrets, checked and normalized.
+ * @throws HalleyError CLUSTER_INVALID
+ */
 export function clusterSettings({
   cluster,
   secrets = [],

@@ -17,6 +17,7 @@ const BATCH_MS = 1_000
 export function everyChange(network: Network, ms: number, act: () => void): () => void {
   let seen = network.revision
   const check = onDemand(ms, () => {
+    // Keep polling if the network reports no changes, or has neighbours that it has yet to reach.
     if (network.watch === undefined || network.unmet) check.request()
     if (seen !== undefined && seen === network.revision) return
     seen = network.revision
@@ -28,9 +29,9 @@ export function everyChange(network: Network, ms: number, act: () => void): () =
 }
 
 /**
- * Tells the cores the node's neighbours now, and whenever they change. They determine for which
- * keys the node is a home. `check` looks for a change at once, instead of with the next batch.
- * `repeat` tells them even without one.
+ * Tells the cores the node's neighbours now, and whenever they change. The neighbours determine for
+ * which keys the node is a home. Of the returned functions, `check` looks for a change at once
+ * instead of with the next batch, and `repeat` tells the cores even if nothing has changed.
  */
 export function watchNeighbours(
   network: Network,

@@ -11,7 +11,7 @@ import { type CreateNodeOptions, isLoopback } from '../../start/options.ts'
 import { byNode } from '../disk/address-book.ts'
 
 /**
- * @param held how many copies, and memberships of groups of ordered objects, the disk holds
+ * @param held how many copies, and memberships of Raft groups, the disk holds
  * @throws HalleyError NODE_LEFT, PLACEMENT_MISMATCH
  */
 export function checkRingStatus(

@@ -1,4 +1,5 @@
-// Writes more changes than the database takes in one batch.
+// Writes more changes than the database takes in one batch, by splitting them. The batches are
+// written in order, and are not atomic together.
 import type { Change, Storage } from '@halley/storage'
 
 const BATCH = { changes: 1_000, bytes: 8 * 1024 * 1024 }

@@ -1,6 +1,6 @@
-// Persists the debts of objects and owning nodes, so that a restart does not reset their rate
-// limits (dht/objects/src/budgets/debts.ts). A debt is a CPU or traffic budget that is overdrawn or
-// under a penalty. Each has one entry:
+// Persists the debts of objects and accounts, so that a restart does not reset their rate limits
+// (dht/objects/src/budgets/debts.ts). A debt is a CPU or traffic budget that is overdrawn or under
+// a penalty. Each has one entry:
 //
 //   key    "debt" · kind · name, with a separator between
 //   value  left · at · penalty · easeAt · steppedAt (8 bytes each: see

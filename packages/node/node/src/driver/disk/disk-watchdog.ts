@@ -4,8 +4,9 @@
 //   well ◄──► slow ──no write completes for DISK_HANGS_MS──► hung
 //   hung ──a commit takes less than that──► slow or well
 //
-// The watchdog counts polls, and hardly counts those that come late. So a pause of the process, or
-// its lack of CPU, is not taken for a fault of the disk.
+// The wait is not read from a clock. While writes are in flight, a timer polls every POLL_MS, and
+// each poll adds that much to the wait. A poll that comes late adds only LATE_POLL_MS. So a pause
+// of the process, or its lack of CPU, is not taken for a fault of the disk.
 
 import type { Millis } from '@halley/basics'
 import { steadyMs } from '@halley/clock'
@@ -17,19 +18,20 @@ export type DiskPace = 'well' | 'slow' | 'hung'
 const POLL_MS = 50
 
 /**
- * What a poll counts however late it is, so that a busy node notices a hung disk too, though later.
+ * What a late poll adds to the wait. It is above 0, so that a busy node notices a hung disk too,
+ * though later.
  */
 const LATE_POLL_MS = 10
 
 /**
- * A compaction makes writes wait for its last step, and competes with them for the disk. Time
- * counts this much less meanwhile.
+ * A compaction makes writes wait for its last step, and competes with them for the disk. During
+ * one, the measured wait is divided by this.
  */
 const COMPACTION_DIVISOR = 10
 
 /**
  * A disk is slow once this many commits have each taken SLOW_COMMIT_MS, or fewer have taken
- * SLOW_TOTAL_MS together. One that takes less than half of SLOW_COMMIT_MS resets both counts.
+ * SLOW_TOTAL_MS together. A commit that takes less than half of SLOW_COMMIT_MS resets both counts.
  */
 const SLOW_COMMITS = 10
 const SLOW_COMMIT_MS = 200
@@ -54,10 +56,11 @@ export class DiskWatchdog {
   readonly #now: () => Millis
   #inFlight = 0
   #compactions = 0
-  /** The time that has counted since a write last completed. */
+  /** The wait that the polls have added up since a write last completed. */
   #waitedMs = 0
   #slowCommits = 0
   #slowMs = 0
+  /** How many writes have begun so far. */
   #begun = 0
   /**
    * How many writes had begun by the end of the last slow commit. They have waited for it, so only
@@ -125,6 +128,7 @@ export class DiskWatchdog {
     if (this.#inFlight === 0) this.#committed()
   }
 
+  /** The disk has answered. Judges its pace by how long that took. */
   readonly #committed = (): void => {
     const tookMs = this.#waitedMs
     const ended = this.#begun - this.#inFlight

@@ -89,10 +89,9 @@ const MISSING: Failure = {
 }
 
 /**
- * Whether the error says that a copy can never be read again: its checksum is wrong, or its bytes
- * are not a record.
+ * Returns `damage` if the error says that a copy can never be read again: its checksum is wrong, or
+ * its bytes are not a record. `damage.mark` is what the copy's index entry says of it.
  */
-// `mark` is from the copy's index entry.
 function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
   if (!isDamage(error)) return {}
   try {
@@ -112,6 +111,7 @@ export function store(storage: Storage, id: number, change: Store): Promise<Inpu
   const isNew = before !== undefined && isEmptyRecord(before.record)
   return write(storage, change, before).then(
     () => {
+      // A new object is cached only when it is used again (../caches/recent-copies.ts).
       const copy = isNew ? undefined : copyAfter(before, change)
       if (copy !== undefined) recent.set(change.key, copy, bytesOf(copy))
       return { type: 'storage.written', id }
@@ -169,6 +169,10 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   }
 }
 
+/**
+ * The entries that one `Store` writes and removes: record, `local`, hints, and those in the
+ * indexes.
+ */
 function changesOf(storage: Storage, change: Store): Change[] {
   // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of
   // timers. `forgotten`: the whole copy is dropped.
@@ -219,8 +223,8 @@ export function epochOf(storage: Storage): number {
 const EPOCH = 'epoch'
 
 /**
- * The uptime record that an earlier run has stored. It has two entries: `since` and `seenAt` in 16
- * bytes, and the whole record as JSON.
+ * The uptime record that an earlier run has stored. It says when this node was running, and has two
+ * entries: a short one, with `since` and `seenAt` in 16 bytes, and the whole record as JSON.
  */
 export function readUptime(storage: Storage): UptimeRecord | undefined {
   const bytes = storage.read('meta', keyBytes(UPTIME))
@@ -228,7 +232,7 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
   const fullRecord: UptimeRecord | null = JSON.parse(readNote(storage, FULL_UPTIME) ?? 'null')
-  // A stored JSON entry may be older than the first one.
+  // The JSON entry may be older than the short one, and is then ignored.
   return fullRecord?.seenAt === uptime.seenAt ? fullRecord : uptime
 }
 

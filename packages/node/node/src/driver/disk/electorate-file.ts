@@ -24,8 +24,9 @@ export class ElectorateFile {
   }
 
   /**
+   * Brings the electorate up to date with the peers, and stores it.
    * @param isSettled false just after a start, when the overlay has yet to meet the nodes that are
-   *   up
+   *   up. No node is dropped from the electorate until then
    */
   async update(peers: readonly PeerView[], isSettled: boolean): Promise<void> {
     const { nodes: before } = this.current
@@ -36,8 +37,8 @@ export class ElectorateFile {
 }
 
 /**
- * Records that the node may have forgotten a vote, or that the groups exist. For a database that is
- * a copy, or that replaces a lost one.
+ * Records that the node may have forgotten its vote, or forgotten that the groups exist. For a
+ * database that is a copy, or that replaces a lost one.
  */
 export function markForgetful(storage: Storage): Promise<void> {
   return writeNote(storage, NOTE, JSON.stringify({ ...read(storage), mayHaveForgotten: true }))

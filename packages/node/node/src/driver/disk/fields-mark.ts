@@ -1,5 +1,6 @@
-// Writes batches that may have tagged fields. The first one also stores FIELDS_MARK, which raises
-// the format of the database (dht/storage/src/format.ts).
+// Writes batches whose values may have tagged fields (packages/dht/model/wire.md). The first such
+// batch also stores the key FIELDS_MARK, which raises the format of the database
+// (dht/storage/src/format.ts).
 import { type Change, FIELDS_MARK, type Storage } from '@halley/storage'
 import { ifReadable } from './notes.ts'
 import { perStorage } from './per-storage.ts'

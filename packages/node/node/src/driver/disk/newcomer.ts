@@ -1,6 +1,7 @@
-// Remembers that a node has never been a home beside another one. What it holds then, it has made
-// alone, which must not spare it the probation of an open network
-// (dht/membership/src/overlay/roles.ts).
+// Remembers across restarts that a node is a newcomer: it has never been a home together with
+// another node. A newcomer has to pass the probation of an open network
+// (dht/membership/src/overlay/roles.ts). An empty disk is not enough to tell, because the node may
+// have stored objects while it was alone.
 import type { Storage } from '@halley/storage'
 import { noteChange, readJsonNote, tryWrite } from './notes.ts'
 
@@ -21,12 +22,12 @@ export class NewcomerNote {
     return this.#isSet
   }
 
-  /** The node is a home, and knows another. */
+  /** Called once the node is a home, and knows another. */
   clear(): void {
     this.#set(false)
   }
 
-  // A disk that refuses the note refuses copies too, which is reported.
+  // A refused write is ignored. Such a disk refuses copies too, and that is reported.
   #set(isSet: boolean): void {
     if (isSet !== this.#isSet)
       void tryWrite(this.#storage, [noteChange(NOTE, isSet ? 'true' : null)])

@@ -80,6 +80,7 @@ export function readJsonNote<T>(storage: Storage, name: string, ifDamaged?: T): 
   }
 }
 
+/** Whether the error says that stored bytes are corrupt, so that reading them again cannot help. */
 export function isDamage(error: unknown): boolean {
   return (
     error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')

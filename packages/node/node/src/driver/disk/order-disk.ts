@@ -20,6 +20,7 @@ const DAMAGED = new Uint8Array(0)
 /** Entries that a scan reads at a time. Most scans want only the first few. */
 const BATCH_SIZE = { first: 8, max: 512 }
 
+/** The port through which the groups read the disk. They write by effects (`writeOrder`). */
 export function orderDisk(storage: Storage): OrderDisk {
   return {
     room: () => storage.room?.(),
@@ -85,7 +86,7 @@ export function hasOrder(storage: Storage): boolean {
 
 /**
  * The changes that remove all that the groups have stored. The record of their creation goes last,
- * so that no member outlives it.
+ * so that a crash leaves no membership without it.
  */
 export function* orderRemovals(storage: Storage): Generator<Change> {
   for (const [key] of orderDisk(storage).scan({ after: '', before: '\xff', reverse: true }))

@@ -1,3 +1,6 @@
+// Keeps state that belongs to one database, such as a cache. The driver's disk functions get only
+// the `Storage`, and find that state through it.
+
 import type { Storage } from '@halley/storage'
 
 /** Returns a function that gives each storage its own value, which is created on first use. */

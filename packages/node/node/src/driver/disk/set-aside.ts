@@ -1,6 +1,7 @@
-// Keeps the records that no home has confirmed (dht/replication/src/repair/long-absence.ts) until
-// an operator drops them. Each is a note with its whole code, so that no index, timer or exchange
-// of copies can find it.
+// Stores the records that a node has set aside: after a long absence it still had them, but no
+// other home confirmed them (dht/replication/src/repair/long-absence.ts). They stay until an
+// operator drops them. Each is a note (notes.ts) with its whole code, so that no index, timer or
+// exchange of copies can find it.
 import {
   decodeRecord,
   encodeRecord,
@@ -15,7 +16,7 @@ import { isDamage, noteChange } from './notes.ts'
 
 /** The records on a node's disk that no home has confirmed. */
 export interface AsideRecords {
-  /** The next keys after that one, in the order of their bytes. */
+  /** The keys that follow `after`, in the order of their bytes. */
   keys(after: Key, limit: number): Key[]
   /** Undefined if the record is damaged. */
   read(key: Key): ObjectRecord | undefined
@@ -24,7 +25,7 @@ export interface AsideRecords {
 
 const PREFIX = 'set-aside '
 
-/** No name has the byte 255. */
+/** Sorts after all names with the prefix, because no name has the byte 255. */
 const END = Buffer.from([...keyBytes(PREFIX), 255])
 
 /**

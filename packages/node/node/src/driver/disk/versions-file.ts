@@ -24,6 +24,7 @@ export class VersionsFile {
     this.#write = noteWriter(storage, NOTE, onFailure, textOf(this.initial))
   }
 
+  /** Whether these versions have yet to be written. The core makes a new map at each change. */
   lacks(versions: StoredVersions): boolean {
     return versions !== this.#written
   }

@@ -18,7 +18,8 @@ const EVENTS: ReadonlySet<Invocation['event']> = new Set(['get', 'message', 'ans
 const usesCache = new LruMap<string, boolean>(1_024)
 
 /**
- * Names the heap for an invocation. Undefined if it gets none.
+ * Names the heap for an invocation. Undefined if it gets none. Without a `stamp`, the sandbox does
+ * not reuse the heap that it has.
  * @param dropsCache says whether to discard the kept heap before this use
  */
 export function cacheOf(
@@ -30,7 +31,7 @@ export function cacheOf(
     usesCache.set(hash, isWorkflow(source) || mentionsCache(source))
   if (!usesCache.peek(hash)) return undefined
   const isDropped = cacheStamp !== undefined && dropsCache?.() === true
-  // The nodes of a test network share one sandbox.
+  // The name includes the node's id, because the nodes of a test network share one sandbox.
   return { name: `${id} ${key}`, stamp: isDropped ? undefined : cacheStamp }
 }
 

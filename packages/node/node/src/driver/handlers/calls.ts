@@ -19,7 +19,11 @@ import type { Call as SandboxCall, CallResult as SandboxResult } from '@halley/s
 
 type SandboxRead = Extract<SandboxCall, { type: ReadCall['type'] }>
 
-/** @throws ModelError KEY_INVALID, VALUE_INVALID, VALUE_TOO_LARGE if one cannot be sent */
+/**
+ * Encodes what a suspended handler waits for: `calls` to other keys, and `reads` of other
+ * instances.
+ * @throws ModelError KEY_INVALID, VALUE_INVALID, VALUE_TOO_LARGE if one cannot be sent
+ */
 export function callsOf(actions: readonly SandboxCall[]): Pick<Waiting, 'calls' | 'reads'> {
   const [calls, reads]: [Call[], ReadCall[]] = [[], []]
   for (const action of actions)
@@ -67,7 +71,10 @@ function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
   }
 }
 
-/** @param nodeAddresses the addresses of nodes, if known */
+/**
+ * Decodes the result of a call for the handler that waits for it.
+ * @param nodeAddresses the addresses of nodes, if known
+ */
 export function resultOf(result: CallResult, nodeAddresses?: () => NodeAddresses): SandboxResult {
   const { id } = result
   if (result.ok) return { id, ok: true, ...answerOf(result.answer, nodeAddresses) }

@@ -81,8 +81,8 @@ interface SuspendedRun {
 export type JobOutcomes = readonly [Outcome | Waiting, ...LaterOutcome[]]
 
 /**
- * Runs an invocation as `evaluate` does, and then the first few of the `later` invocations
- * (dht/objects/src/turns/batch.ts).
+ * Runs an invocation as `evaluate` does, and in the same job as many of the `later` invocations of
+ * its batch as the sandbox takes (dht/objects/src/turns/batch.ts).
  */
 export function evaluateJob(
   sandbox: Sandbox,
@@ -98,8 +98,8 @@ export function evaluateJob(
 }
 
 /**
- * Runs an event of a workflow. A workflow that is still replaying its journal keeps its cached
- * heap: it would never finish otherwise.
+ * Runs an event of a workflow. In development, `dropsCache` discards cached heaps at random. A run
+ * that is still replaying its journal is exempt, because it would never finish.
  */
 function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFacts) {
   return evaluateRun(invocation, (one) => {
@@ -175,8 +175,8 @@ class Evaluation {
         events.push({ event: eventOf(invocation, this.#node), rows })
       }
     } catch (error) {
-      // The batch ends before an event that cannot be decoded, which then fails as the first of the
-      // next.
+      // An event cannot be decoded. If it is the first, it fails. Otherwise the batch ends before
+      // it, and it fails as the first event of the next batch.
       if (events.length === 0) return [logRefusal(first, this.#node, refused(error, NO_USAGE))]
     }
     // The sandbox returns a promise only if it could not run the batch at once.
@@ -232,12 +232,16 @@ class Evaluation {
     return invocation
   }
 
-  /** A worker may repeat a suspended handler from its start, which opens its rows again. */
+  /**
+   * `rows` is a function, because a worker may repeat a suspended handler from its start, which
+   * opens a new transaction.
+   */
   #suspendedRun(invocation: Invocation, index: number): SuspendedRun {
     return { invocation, rows: () => this.#transactions?.[index] }
   }
 }
 
+/** The sandbox's job for these events. `take` gets the outcome of each. */
 function batchFor(
   invocation: Invocation,
   node: NodeFacts,
@@ -266,6 +270,7 @@ function batchFor(
 
 const limitsOfDeployed = memoize(16, loweredSandboxLimits)
 
+/** Gives a suspended handler the results of its calls, and lets it continue. */
 async function resume(
   sandbox: Sandbox,
   { chain, results, begun: kept, invocation: given }: Resumption,

@@ -13,8 +13,8 @@ export function publishRun(node: string, invocation: Invocation, outcome: Outcom
   const { id, address, watching } = caller
   if (!runs.hasSubscribers || event !== 'get' || id !== node) return
   if (address === undefined || payload === undefined) return
-  // For a cached result, `shareMicros` is the smaller price. The measured time is passed as 0,
-  // because a busy machine would raise it.
+  // For a cached result, `shareMicros` is the smaller price. The price is computed with a measured
+  // time of 0, so that a busy machine does not raise it.
   const { micros, shareMicros } = priceOf(invocation, outcome, 0)
   const ms = Math.min(micros, shareMicros) / 1_000
   const path = `${bareKey(key)}/${firstTextOf(payload)}`

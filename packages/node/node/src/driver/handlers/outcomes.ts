@@ -113,7 +113,11 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
       )
 }
 
-/** A write of a crdt field changes the stored state, even if the field keeps its value. */
+/**
+ * What the sandbox reports about `crdt` fields: the types that the code declares, or the fields
+ * that the handler has written. A write of such a field changes the stored state, even if the field
+ * keeps its value.
+ */
 function crdtPartsOf(actions: readonly Action[]): Partial<Succeeded> {
   const { declaration, missingType, written, isDefault } =
     actions.findLast((action) => action.type === 'crdt') ?? {}
@@ -131,8 +135,9 @@ function crdtPartsOf(actions: readonly Action[]): Partial<Succeeded> {
 /** The `local` of a handler that was given none. */
 const EMPTY_LOCAL = encodeValue({})
 
+/** The later replies (`comet.reply`) that the handler has sent, encoded. */
 function repliesOf(actions: readonly Action[]): { replies?: readonly LateReply[] } {
-  // With comet.replyAll, many replies have the same data.
+  // With comet.replyAll, many replies have the same data, which is encoded once.
   const encoded = new Map<unknown, EncodedValue>()
   const replies: LateReply[] = []
   let used = 0

@@ -134,8 +134,8 @@ export class SandboxOnDemand implements Sandbox {
   }
 
   #closeIfIdle(): void {
-    // A stalled sandbox is idle because the node has stepped aside. It stays open, because only it
-    // can tell when its workers run again.
+    // A stalled sandbox stays open. It is idle only because other nodes run the handlers meanwhile,
+    // and only the sandbox can tell when its workers run again.
     if (!this.#wasUsed && this.#inFlight === 0 && !this.#isStalled) void this.#end()
     this.#wasUsed = false
   }

@@ -68,8 +68,9 @@ export function translateOutcome(
 }
 
 /**
- * Marks the undefined arguments of messages, so that they survive encoding. A stored class may know
- * no such marks.
+ * Replaces the `undefined` arguments of the messages that the handler sends by
+ * `{ $undefined: true }`, so that they survive encoding (ordered/class-model/src/arguments.ts).
+ * That is skipped for a class that was compiled before 0.3.0.
  */
 function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished | Stored {
   if (!outcome.actions.some(({ type }) => type === 'send')) return outcome
@@ -101,6 +102,7 @@ export function logRefusal(
   return { ...outcome, failure }
 }
 
+/** The outcome of a suspended handler, or a failure if one of its calls cannot be sent. */
 function toWaiting(
   { chain, actions, usage: used }: Extract<SandboxOutcome, { chain: string }>,
   privileged: boolean

@@ -39,7 +39,7 @@ interface Job {
   fail(error: unknown): void
 }
 
-/** About a millisecond, where the full limits allow thirty. */
+/** A trial may take about a millisecond. The full limits allow thirty. */
 const TRIAL_LIMITS = { steps: 50_000, loadSteps: 200_000 }
 
 /** The sandbox's limits do not cover decoding the input, so a longer body gets no trial. */
@@ -109,8 +109,8 @@ export class Validators {
       const verdict = await verdictOf(this.#sandbox, job.question, true)
       if (verdict === undefined) this.#enqueue(this.#slow, job)
       else job.answer(verdict)
-      // A record's entries are asked one after the other. Without this wait, a slow run would slip
-      // in between each two.
+      // The cores ask about a record's entries one after the other, so the next question is about
+      // to come. Without this wait, a slow run would slip in before each.
       if (this.#slow.size > 0) await setImmediate()
     } finally {
       this.#trials--
@@ -172,6 +172,7 @@ async function verdictOf(
   return isFault ? { fault: message } : { refusal: VALIDATOR_FAILED + message }
 }
 
+/** The entry as `onValidate` gets it. */
 function shownEntry({ author, name, seq, kind, body }: SignedEntry): Value {
   if (kind === 'value')
     return { author, name, seq, value: boxedFromJson(parseJsonText(body, 'the value')) }

@@ -23,6 +23,7 @@ const PUBLIC_NAME =
 const COLLECTION =
   /^(account|app|customer|merchant|org|organi[sz]ation|project|shop|site|store|subscription|team|tenant|user|workspace)s$/i
 
+/** The texts in a destination's URL and headers that have to be masked. */
 export function credentialsIn(url: URL, headers: readonly Header[]): string[] {
   const segments = url.pathname.split('/')
   const found = [

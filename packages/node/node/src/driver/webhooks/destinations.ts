@@ -1,5 +1,6 @@
-// The operator's destinations of webhooks (docs/build/outbox.md), and their checks. No error
-// repeats a URL, a header or a secret, because any of them may hold a credential.
+// Parses and checks the option `webhooks`: the destinations, which are the outside services that
+// the operator lets objects call (docs/build/outbox.md). No error repeats a URL, a header or a
+// secret, because any of them may hold a credential.
 
 import type { Millis } from '@halley/basics'
 import { nearestName } from '@halley/basics/spelling'
@@ -71,7 +72,7 @@ export interface DestinationOptions {
 
 export interface Destination {
   readonly url: URL
-  /** `fetch` reaches it below this URL. */
+  /** The URL under which a workflow's `fetch` names the destination: its alias, or else `url`. */
   readonly base: string
   readonly classes: readonly string[]
   /** The decoded secrets. Each request is signed with all of them. */

@@ -41,6 +41,7 @@ export class Poster {
   /** The real URL of each destination, not its alias. */
   readonly #urls: DestinationUrls
   readonly #users: DestinationUsers
+  /** The requests of workflows that are in flight, by id. */
   readonly #open = new Map<number, AbortController>()
 
   constructor(
@@ -55,8 +56,8 @@ export class Poster {
   }
 
   /**
-   * The URL to connect to, or why there is none. The cores see neither the URL of a webhook, nor
-   * what is behind an alias.
+   * The URL to connect to, or a sentence on why the request is refused. The check is made here,
+   * because the cores know neither the real URL of a webhook, nor what is behind an alias.
    */
   #urlOf({ path, sender }: Webhook | HttpRequest, target: Target, of?: 'a request'): URL | string {
     const url = urlOf(target.url, path, of)
@@ -91,8 +92,8 @@ export class Poster {
       // A body without a length ends with its connection, also if the time-out has closed that.
       return resultOf(response, signal.aborted ? 'cut-off' : received, target, now())
     } catch (error) {
-      // The destination has done its work, even if the parser refuses the headers with which it
-      // says so.
+      // A response with a 2xx status counts as a success even if the HTTP parser refuses its
+      // headers, because the destination has done its work.
       const isParserError = /^HPE_/.test((error as NodeJS.ErrnoException).code ?? '')
       const status = isParserError ? successIn(responseStart()) : undefined
       if (status !== undefined) return { status, missingBody: 'cut-off' }
@@ -153,8 +154,8 @@ function successIn(start: string): number | undefined {
 }
 
 /**
- * Reads the body, or says why it is missing. The status counts even then, and the connection is
- * closed.
+ * Reads the body, or says why it is missing. Without a body the response's status still counts, and
+ * its connection is closed.
  */
 async function bodyOf(response: IncomingMessage): Promise<Buffer | MissingBody> {
   const chunks: Buffer[] = []
@@ -185,15 +186,15 @@ function resultOf(
   return { ...head, body: encodedBody(mask.apply(body), headers['content-type'] ?? '') }
 }
 
-/** Seconds, or a date. */
+/** The wait in milliseconds that a Retry-After header asks for. It holds seconds, or a date. */
 function retryAfterOf(header: string, now: number): number | undefined {
   const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - now
   return Number.isNaN(ms) ? undefined : Math.max(0, ms)
 }
 
 /**
- * JSON if it says so and a handler can receive it without loss. Otherwise text, or bytes if it is
- * not UTF-8.
+ * The body as the handler gets it: parsed, if its content type is JSON and a handler can receive
+ * the value without loss. Otherwise text, or bytes if it is not UTF-8.
  */
 function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
   if (!isUtf8(bytes)) return encodeValue(new Uint8Array(bytes))

@@ -17,7 +17,11 @@ import { headersOf, problemOf, send, type Target } from './sending.ts'
 const DROPPED =
   /^(host|connection|keep-alive|content-length|transfer-encoding|te|trailer|upgrade|expect|accept-encoding|forwarded|(proxy|webhook|x-forwarded|x-original|x-rewrite)-.*|x-(http-)?method(-override)?)$/
 
-/** Never rejects. @param url or why the request is refused */
+/**
+ * Sends the request, and reports its response's head, each chunk, and the end or a problem. Never
+ * rejects.
+ * @param url the URL to connect to, or a sentence on why the request is refused
+ */
 export async function exchange(
   request: HttpRequest,
   url: URL | string,
@@ -27,7 +31,7 @@ export async function exchange(
 ): Promise<void> {
   const { method, path, body, id } = request
   if (typeof url === 'string') return report({ problem: url, isFinal: true })
-  // The trailing slash of a URL is the code's choice.
+  // If the workflow's path is only a slash, with or without a query, the URL keeps that slash.
   if (!url.pathname.endsWith('/') && /^\/(\?|$)/.test(path)) url.pathname += '/'
   let hasResponded = false
   try {

@@ -13,6 +13,7 @@ import type { Destination } from './destinations.ts'
  */
 const IDLE_MS = 2_000
 
+/** A destination with its pool of connections. */
 export interface Target extends Destination {
   readonly agent: http.Agent
 }
