@@ -1,10 +1,11 @@
-// Records what a handler has done to a state in that state's tree (tree.ts). Handlers work on plain
-// data, so their writes are found by comparing the new state with the tree. The sandbox adds the
-// writes that have left no difference, such as adding an element that a set has already.
+// Records a handler's changes of a state as writes in that state's tree (tree.ts, which also
+// explains marks and ranks). states.ts calls it. Handlers work on plain data, so their writes are
+// found by comparing the new state with the tree. The sandbox reports the writes that have left no
+// difference, such as adding an element that a set has already.
 //
-// A write inside an entry of a map also renews the entry, and repeats the values of its `latest`
-// fields with their old ranks. So if the entry is removed concurrently, it survives with those
-// values. Its counters, sets and maps keep only what the removal has not seen.
+// A write inside an entry of a map also counts as a write of the entry, and writes the values of
+// its `latest` fields again, with their old ranks. So if the entry is removed concurrently, it
+// survives with those values. Its counters, sets and maps keep only what the removal has not seen.
 
 import type { Millis } from '@halley/basics'
 import { ModelError } from '../errors.ts'
@@ -44,7 +45,8 @@ import type { Write } from './writers.ts'
 export type Written = readonly (readonly [path: readonly Value[], keys: readonly Value[]])[]
 
 /**
- * The object's code shares its heap with the script that reports them, and so can forge the report.
+ * Checks the sandbox's report. The object's code shares its heap with the script that makes the
+ * report, and so can forge it.
  */
 export function isWritten(value: unknown): value is Written {
   const isPair = (pair: unknown): boolean =>
@@ -53,22 +55,22 @@ export function isWritten(value: unknown): value is Written {
 }
 
 /**
- * - `write`: a client or a merge has changed the state.
- * - `tick`: a timer has. Its undeclared fields keep their ranks, which so name the last request
- *   that has assigned them (exactness.ts).
- * - `creation`: the same, for the object's first state. Its undeclared fields count as initial
- *   values.
- * - `baseline`: the differences are no operations, but data that the object is given, such as by an
- *   upgrade. Both sides of a partition may be given the same data, so it must not add up, beat an
- *   assignment, or keep an entry from being removed.
- * - `restore`: everything is removed and written again. A counter gets its number as a baseline, so
- *   that two restores do not add up.
+ * What has caused the changes:
+ * - `write`: a client or a merge.
+ * - `tick`: a timer. Undeclared fields keep their ranks, so a rank is still the time of the last
+ *   request that has assigned the field (exactness.ts).
+ * - `creation`: the put that creates the object. Its undeclared fields count as initial values.
+ * - `baseline`: the differences are not operations, but data that the object is given, such as by
+ *   an upgrade. Both sides of a partition may be given the same data, so it must not add up, beat
+ *   an assignment, or keep an entry from being removed.
+ * - `restore`: an import. Everything is removed and written again. A counter gets its number as a
+ *   baseline, so that two restores do not add up.
  */
 export type ChangeKind = 'write' | 'tick' | 'creation' | 'baseline' | 'restore'
 
 /**
- * Changes the tree so that it has the state, which fits its declaration. Returns whether there was
- * anything to record.
+ * Changes the tree so that its value is `state`, which has to fit the tree's declaration. Returns
+ * whether there was anything to record.
  */
 export function recordChanges(
   tree: Tree,
@@ -84,7 +86,7 @@ export function recordChanges(
   return recorder.hasChanged
 }
 
-/** The same as a tree, by `idOf` the keys. */
+/** `Written` in the form of a tree. The entries are stored by `idOf` their keys. */
 export interface WrittenNode {
   readonly key: EntryKey
   isWritten: boolean
@@ -111,8 +113,9 @@ interface Place {
   /** Whether it can be removed with the entry of a map. */
   readonly isInMap: boolean
   /**
-   * The writes that its new marks stand for. A baseline borrows those of the entry that it changes,
-   * and so goes when that entry is removed.
+   * The writes that the node's new marks stand for. Usually that is the current write. A baseline
+   * inside a map uses the writes of the entry that it changes instead, so that removing the entry
+   * removes the baseline too.
    */
   readonly writes: readonly Write[]
 }
@@ -154,8 +157,8 @@ class Recorder {
       else before.delete(id)
     }
     for (const [key, part] of entriesOf(value)) record(key, part)
-    // Only a `latest` field can be missing. That is its value, because without a mark it would be
-    // its initial value again.
+    // A declared field that is missing, which only a `latest` field can be, is recorded with the
+    // value undefined. Without a mark it would have its initial value again.
     if (container.type === 'record')
       for (const name of Object.keys(container.fields))
         if (!Object.hasOwn(value as object, name)) record(name, undefined)
@@ -169,6 +172,7 @@ class Recorder {
     return hasWritten
   }
 
+  /** Records one entry of a container. Returns whether it was written. */
   #entry(
     node: TreeNode,
     parent: TreeNode,
@@ -177,7 +181,8 @@ class Recorder {
     place: Place
   ): boolean {
     const declaration = typeOfEntry(container, node.key)
-    // A field is there by its declaration. Any other entry is there only because it was written.
+    // A declared field always exists. Any other entry exists only because it was written, so a new
+    // one counts as written.
     const isField = container.type === 'record' && declaration !== UNDECLARED
     const isWritten =
       place.written?.isWritten === true ||
@@ -198,11 +203,13 @@ class Recorder {
     return true
   }
 
+  /** The rank for a change of an undeclared field of the state: see ChangeKind. */
   #rankOfUndeclared({ marks }: TreeNode): Millis {
     if (this.#kind === 'tick') return marks[0]?.rank || 1
     return this.#kind === 'creation' ? 0 : this.#write.at
   }
 
+  /** Records the new value of a counter: as an increment, or for given data as a new base. */
   #count(
     node: TreeNode,
     initial: number,
@@ -227,6 +234,7 @@ class Recorder {
     )
   }
 
+  /** Records the value of a `latest`, `max` or `min` field. Returns whether it was written. */
   #assign(
     node: TreeNode,
     declaration: Declaration,
@@ -243,6 +251,7 @@ class Recorder {
     return true
   }
 
+  /** Writes the values of a record's `latest` fields again, with their old ranks. */
   #repeatFields(node: TreeNode, declaration: Declaration): void {
     if (declaration.type !== 'record' || this.#kind === 'baseline') return
     for (const entry of node.entries?.values() ?? []) {
@@ -265,7 +274,7 @@ class Recorder {
   }
 }
 
-/** The writes that keep a node in the state. A new one has those of its place. */
+/** The writes that keep a node in the state. For a new node, those of its place. */
 function writesOf({ marks, spans }: TreeNode, place: Place): readonly Write[] {
   const own = marks.length > 0 ? marks : spans.filter((span) => !isTombstone(span))
   return own.length > 0 ? own.slice(0, MOST_MARKS) : place.writes

@@ -1,7 +1,8 @@
-// The bytes of a tree (tree.ts), which follow the header in stored.ts. The nodes are in the order
-// of the state, so they repeat neither its keys nor its values.
+// Encodes and decodes a tree (tree.ts), which is stored after the header that stored.ts describes.
+// The nodes are in the order of the state's entries, so they repeat neither its keys nor its
+// values. A tree can therefore only be read together with its state.
 //
-//   tree    declaration · stamp of the last write · lines · root
+//   tree    declaration · stamp of the last write · lines (writers.ts) · root
 //   node    for a container, a frame for each entry of its value, and then the key and the node of
 //           each other entry · marks · for a counter, its spans
 //   frame   length · node · 1 if the node is settled: it has neither a tombstone nor the last
@@ -42,21 +43,23 @@ import {
 import { isArchive, type Line, soleWrite, type Write, Writers } from './writers.ts'
 
 /**
- * A tree, and its last write if that has no dot yet. The line of that write is not among the tree's
- * writers.
+ * A tree, and its last write if that is still "open": its version has no dot yet (stored.ts). The
+ * line of an open write is not among the tree's writers.
  */
 export interface OpenTree extends Tree {
   readonly open?: Write | undefined
 }
 
-// These bound the time that a forged state takes. Real ones stay far below.
+// These limits bound the time that reading a forged state takes. Real states stay far below them.
 const LINES = 4_096
 const SPANS_OF_LINE = 32
 /** The year 6429. */
 const LAST_STAMP = 2 ** 47
 
 const [SAME_WRITE, LAST_WRITE, FIRST_LINE] = [0, 1, 2]
+/** How a mark that has lost stores its value. That of the winner is in the state. */
 const [AS_WINNER, NO_VALUE, OWN_VALUE] = [0, 1, 2]
+/** The flags of a number. REMOVED: the span is a tombstone. */
 const [NEGATIVE, REMOVED] = [1, 2]
 
 /** The write of a handler, before its version has a dot. */
@@ -107,6 +110,7 @@ class NodeWriter {
   readonly #to: Writer
   readonly #indices: Map<Line, number>
   #previous: Write | undefined
+  /** Counts the tombstones and the uses of the last write. A node that adds none is settled. */
   #unsettled = 0
 
   constructor(to: Writer, lines: readonly Line[]) {
@@ -185,7 +189,8 @@ class NodeWriter {
   }
 
   /**
-   * Only a merge can leave a sum that is no safe integer, and the counter is then inexact anyway.
+   * Writes a sign and a magnitude. The magnitude is cut to a safe integer: only a merge can exceed
+   * that, and the counter is then inexact anyway.
    */
   #number(number: number, flags: number): void {
     this.#to.byte(flags | (number < 0 ? NEGATIVE : 0))
@@ -219,14 +224,18 @@ export interface Head {
   /** The bytes of the root. */
   readonly node: Uint8Array
   /**
-   * Whether the bytes of a settled node stay valid. They do not if lines have gone into an archive.
+   * Whether the lines keep their indexes, so that the bytes of a settled node stay valid. They do
+   * not if lines have gone into an archive.
    */
   readonly keepsLines: boolean
   /** @throws WireError, ModelError if the node is malformed, or is not that of this state */
   read(node: Uint8Array, state: Value): OpenTree
 }
 
-/** @throws WireError, ModelError */
+/**
+ * Reads all that precedes the nodes. If the last write has its dot by now, it is added to its line.
+ * @throws WireError, ModelError
+ */
 export function readHeadOfTree(bookkeeping: Uint8Array): Head {
   const from = new Reader(bookkeeping)
   const { seal, actor, first, declaration } = readHeader(from)

@@ -1,11 +1,13 @@
-// The increments of one counter. Those of one line (writers.ts) are summed up in a span, so the
-// counter's size does not depend on their number.
+// The increments of one `crdt.counter()`, for the tree in tree.ts. The increments of one line (a
+// run of writes by one actor, writers.ts) are summed up in a span, so the counter's size does not
+// depend on their number.
 //
 // Removing a counter from a map undoes the increments that the removal has seen, and no others. If
 // the line continues concurrently, its span no longer shows how much those were. So a removed span
-// stays behind as a tombstone, until its own line has seen the removal:
+// stays behind as a tombstone, until its own line has seen the removal. Below, `[a 1–5: +3]` is a
+// span of the line a, from stamp 1 to 5, whose sum is 3:
 //
-//   both sides      [a 1–5: +3]
+//   both replicas   [a 1–5: +3]
 //   one removes     [a 1–5: +3, removed]
 //   the other adds  [a 1–9: +5]
 //   merged          [a 1–9: +5] [a 1–5: +3, removed]       the counter is 2
@@ -52,7 +54,7 @@ function overlaps(a: Span, b: Span): boolean {
   return a.from <= b.at && b.from <= a.at
 }
 
-/** Whether a tombstone takes something from a span that has not been removed. */
+/** Whether the tombstone lies inside a live span of its line, so that its sum is subtracted. */
 function isInside(tombstone: Span, ofLine: Spans): boolean {
   return ofLine.some((span) => !isTombstone(span) && contains(span, tombstone))
 }
@@ -79,6 +81,7 @@ export function withIncrement(spans: Spans, { line, at }: Write, sum: number): S
   return summedUp([...spans, { line, from: at, at, sum, removedAt: undefined }])
 }
 
+/** The spans after this write has removed the counter: all are tombstones. */
 export function asRemoved(spans: Spans, { at }: Write): Spans {
   if (!hasIncrements(spans)) return spans
   const removed = spans.map((span) => ({ ...span, removedAt: span.removedAt ?? at }))
@@ -86,9 +89,12 @@ export function asRemoved(spans: Spans, { at }: Write): Spans {
 }
 
 /**
- * The spans without the tombstones that are no longer needed, because no concurrent write can have
- * continued their spans. That is so if the line has made the state's last write, or if its database
- * has, and has archived the time of the removal. No tombstone outlasts the longest partition.
+ * The spans without the tombstones that are no longer needed. A tombstone is needed while a
+ * concurrent write may have continued its span, or while it lies inside a live span. There can be
+ * no such write if:
+ * - the tombstone's line has made the state's last write, or
+ * - that line's database has made it, and the line is an archive that covers the removal, or
+ * - the removal is older than the longest partition.
  */
 export function withoutTombstones(spans: Spans, last: Write): Spans {
   const isSettled = ({ line, removedAt }: Span): boolean => {
@@ -109,8 +115,9 @@ export function moved(spans: Spans, place: (line: Line) => Line): Spans {
 }
 
 /**
- * The lines in the archive of everybody overlap in time. So their tombstones are subtracted first,
- * while it is clear which span each belongs to.
+ * Prepares the spans of lines that go into the archive of everybody, by subtracting their
+ * tombstones. Those lines overlap in time, so afterwards it would not be clear which span a
+ * tombstone belongs to.
  */
 function movable(spans: Spans, place: (line: Line) => Line): Spans {
   return byLine(spans).flatMap((ofLine) => {
@@ -119,7 +126,10 @@ function movable(spans: Spans, place: (line: Line) => Line): Spans {
   })
 }
 
-/** The spans of one side of a merge, and the test of whether the other side has seen a write. */
+/**
+ * One of the two states in a merge: its spans, and the test of whether the other state has seen a
+ * write.
+ */
 export interface Side {
   readonly spans: Spans
   readonly isSeen: (write: Write) => boolean
@@ -131,8 +141,8 @@ interface Candidate extends Span {
 }
 
 /**
- * Merges the spans of two sides. A span goes if the other side has seen it, and has nothing left of
- * it.
+ * Merges the spans of two sides. A span is dropped if the other side has seen it and has no
+ * overlapping span, because that side has then removed it.
  * @param a has the later archive of everybody, whose sum includes what that side has seen of the
  *   other's old spans
  */

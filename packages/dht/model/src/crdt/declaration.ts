@@ -1,8 +1,18 @@
+// The types that an author gives to the fields of an object with `crdt.counter()` and its relatives
+// (docs/build/objects/crdt.md), and the values that each type takes. Together they are the object's
+// declaration. The sandbox reports it (sandbox/src/guest/crdt), and every version of the object
+// stores it (stored.ts). For example, `{ likes: crdt.counter() }` is declared as:
+//
+//   { type: 'record', fields: { likes: { type: 'counter', initial: 0 } } }
+//
+// In this folder, a "record" is such a plain object with declared fields. It is unrelated to the
+// records of ../record.
+
 import { ModelError } from '../errors.ts'
 import { boxedCollection, contentOf, type Value } from '../values/collections.ts'
 import { encodeValue, isPlainObject, timeOfDate } from '../values/value.ts'
 
-/** The code of an object with such fields has this among its handlers. */
+/** Code that declares `crdt` fields has this among the names of its handlers. */
 export const CRDT_MARK = 'on(crdt)'
 
 export type Declaration = (
@@ -34,6 +44,7 @@ export const ELEMENT: Declaration = { type: 'record', fields: {} }
 /** The type of the properties that a record does not declare. */
 export const UNDECLARED: Declaration = { type: 'latest' }
 
+/** The deepest nesting of types in a declaration. */
 const DEPTH = 16
 
 /** Whether the value is the declaration of a state. Authors and peers can send anything. */
@@ -102,6 +113,7 @@ export function containerOf(
   return boxedCollection(items as Value[], type === 'map') as Value
 }
 
+/** The value that a field of this type has before anything is written to it. */
 export function initialOf(declaration: Declaration): Part {
   if (!isContainer(declaration)) return declaration.initial
   if (declaration.type === 'set') return converted(declaration, declaration.initial ?? [])
@@ -137,9 +149,10 @@ export function converted(declaration: Declaration, value: Part): Part {
 }
 
 /**
- * Refuses a state that would grow far beyond its size if its records got their missing fields. The
- * node's work is in proportion to the grown state, and an entry of three bytes could have thousands
- * of fields. It visits no field that is missing.
+ * Refuses a state that would grow far beyond its size if its records got their missing fields. For
+ * example, a map's entry `{}` takes three bytes, but its type could declare thousands of fields,
+ * and the node's work is in proportion to the grown state. The check itself visits no missing
+ * field.
  * @throws ModelError VALUE_INVALID
  */
 export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes: number): void {
@@ -165,6 +178,7 @@ export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes:
   visit(declaration, state, true)
 }
 
+/** A state may grow by FREE_BYTES, and by GROWTH times its own size. */
 const [FREE_BYTES, GROWTH] = [65_536, 16]
 
 function countFields(type: Declaration): number {
@@ -250,8 +264,8 @@ function isComparable(value: unknown): boolean {
 }
 
 /**
- * A text that stands for the key in a Map of the node. An author's numbers must not be keys there,
- * because they could be chosen to collide.
+ * The text under which the key is stored in `TreeNode.entries` and similar Maps. Numbers are not
+ * used as keys there, because an author could choose some whose hashes collide.
  */
 export function idOf(key: EntryKey): string {
   return typeof key === 'string' && key.charCodeAt(0) !== 0 ? key : `\0${typeof key} ${key}`

@@ -1,12 +1,14 @@
-// Whether the types of two trees (tree.ts) can merge them without losing a write. They cannot in
-// two cases:
+// Decides whether the `crdt` types can merge two trees (tree.ts) without losing a write. Such a
+// merge is "exact". An inexact one is a conflict, unless the object has its own onMerge
+// (dht/objects/src/events/crdt.ts). A merge is inexact in two cases:
 //
-//   - Both sides have changed the undeclared fields, which are one value, other than by ticks with
-//     equal results.
-//   - Their upgrades have had different effects. An upgrade's data is no operation, so nothing says
-//     how to combine it.
+//   - Both sides have changed undeclared fields, which together count as one value. The exception
+//     is that timers have made all these changes, with equal results.
+//   - The two sides were upgraded with different effects. An upgrade sets data instead of applying
+//     operations, so nothing says how to combine the results.
 //
-// The write of an upgrade is named after its effect, so equal effects have equal actors.
+// To detect the second case, the actor of an upgrade's write is a hash of its effect. So upgrades
+// with equal effects have the same actor.
 import { sha256 } from '../record/key.ts'
 import { type EntryKey, typeOfEntry, UNDECLARED } from './declaration.ts'
 import { ACTOR_DIGITS } from './stored.ts'
@@ -22,6 +24,7 @@ import type { Write } from './writers.ts'
 
 const UPGRADE_PREFIX = 'ffffffff'
 
+/** Whether a merge of the two trees would be exact. It merges nothing itself. */
 export function mergeExactly(a: Tree, b: Tree): boolean {
   if (hasOwnUpgrade(a, b) || hasOwnUpgrade(b, a)) return false
   const [seenByA, seenByB] = [a.writers.seen(b.writers), b.writers.seen(a.writers)]
@@ -29,11 +32,13 @@ export function mergeExactly(a: Tree, b: Tree): boolean {
   for (const [id, { key }] of new Map([...(a.root.entries ?? []), ...(b.root.entries ?? [])])) {
     if (typeOfEntry(a.declaration, key) !== UNDECLARED) continue
     const [ofA = NO_MARKS, ofB = NO_MARKS] = [a, b].map(({ root }) => root.entries?.get(id)?.marks)
+    // A side has changed the field if it has an assignment that the other has not seen, or if it
+    // has deleted the field after seeing all of the other's marks.
     const byA = isAssigned(ofA, seenByB) || (ofA.length === 0 && ofB.every(seenByA))
     const byB = isAssigned(ofB, seenByA) || (ofB.length === 0 && ofA.every(seenByB))
     const [[one], [other]] = [ofA, ofB]
     const isEqual = areEqualParts(one?.value, other?.value)
-    // The sides have been created with different values.
+    // Neither side has changed the field, so they were created with different values.
     if (!byA && !byB && one && other && !isEqual) return false
     hasAChanged ||= byA
     hasBChanged ||= byB
@@ -42,6 +47,7 @@ export function mergeExactly(a: Tree, b: Tree): boolean {
   return areAlike || !(hasAChanged && hasBChanged)
 }
 
+/** Whether a timer has made the mark. A tick keeps the field's earlier rank (changes.ts). */
 function isTick(mark: Mark | undefined): mark is Mark {
   return mark !== undefined && mark.rank < mark.at
 }
@@ -50,6 +56,7 @@ function isAssigned(marks: readonly Mark[], isSeen: (write: Write) => boolean): 
   return marks.some((mark) => mark.rank > 0 && !isSeen(mark))
 }
 
+/** Whether the first tree has an upgrade that the other has neither seen nor made itself. */
 function hasOwnUpgrade({ writers }: Tree, other: Tree): boolean {
   const isSeen = other.writers.seen(writers)
   const actors = new Set(other.writers.lines.map(({ actor }) => actor))
@@ -61,7 +68,10 @@ function hasOwnUpgrade({ writers }: Tree, other: Tree): boolean {
   )
 }
 
-/** The nodes of a tree as they are now. Recording a change replaces a node's arrays. */
+/**
+ * The marks and spans of a tree's nodes at one moment. Recording a change replaces a node's arrays,
+ * so two snapshots can be compared by the identity of those.
+ */
 export type Snapshot = readonly (Pick<TreeNode, 'marks' | 'spans'> & {
   readonly path: EntryKey[]
 })[]
@@ -76,7 +86,7 @@ export function snapshotOf({ marks, spans, entries }: TreeNode, path: EntryKey[]
 /**
  * The actor of an upgrade's write. It depends on the values that were written, and on the writes
  * that those have replaced or been added to.
- * @param origin tells versions apart that had no tree
+ * @param origin identifies the version that was upgraded, if it had no tree
  */
 export function actorOfUpgrade(before: Snapshot, after: Snapshot, origin = ''): string {
   const onlyIn = (nodes: Snapshot, others: Snapshot): Snapshot => {

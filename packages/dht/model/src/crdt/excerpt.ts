@@ -1,12 +1,14 @@
-// Cuts the entries that a handler has not touched out of a state and its bookkeeping, without
-// decoding them. Recording a write (changes.ts) then takes time for the changed entries only, and
-// the bookkeeping of the others is copied back as it is:
+// A shortcut for recording a small change of a large state (`writtenState`, in states.ts). It cuts
+// the entries that a handler has not touched out of the state and its bookkeeping (stored.ts),
+// without decoding them. What is left is the excerpt. Recording the write (changes.ts) then takes
+// time for the changed entries only, and the bookkeeping of the others is copied back as it is:
 //
 //   before, after, bookkeeping ──excerpt──► the touched entries
 //   the touched entries        ──record───► their new bookkeeping
 //   their new bookkeeping      ──restore──► that of the whole state
 //
-// This is only a shortcut: the result has the same bytes as if everything had been decoded.
+// The result has the same bytes as if everything had been decoded. codec.ts explains nodes and
+// frames.
 import { CBOR_TAG, headOf, MAJOR, readHead } from '../values/cbor.ts'
 import { decodeBoxed, encodeValue } from '../values/value.ts'
 import { areSameBytes, areSameRuns, joined } from '../wire/bytes.ts'
@@ -23,7 +25,8 @@ import {
 } from './declaration.ts'
 
 /**
- * A part of the plain state before and after a handler, in CBOR, and its node (codec.ts) before.
+ * A part of the plain state before and after a handler, in CBOR, and the encoded node (codec.ts)
+ * that belongs to `before`.
  */
 export interface Parts {
   readonly before: Uint8Array
@@ -66,8 +69,8 @@ export function excerptOf(
 }
 
 /**
- * Keeps all fields, and cuts into each. Their nodes are in the order in which JavaScript lists
- * properties.
+ * The excerpt of a record: it keeps all fields, and makes an excerpt of each. Their nodes are in
+ * the order in which JavaScript lists properties.
  */
 function ofRecord(
   declaration: Declaration,
@@ -111,8 +114,9 @@ function ofRecord(
 }
 
 /**
- * Leaves out the entries that are unchanged. A Map and a Set keep their order, so one pass finds
- * them, and what it misses only takes longer.
+ * The excerpt of a Map or a Set: it leaves out the unchanged entries. These types keep their order,
+ * so one pass over both versions finds them. An unchanged entry that the pass misses stays in the
+ * excerpt, which only costs time.
  */
 function ofCollection(
   declaration: Declaration,
@@ -130,6 +134,8 @@ function ofCollection(
     nodes: [] as Uint8Array[]
   }
   const places: Place[] = []
+  // `at` goes through the entries of `before`, and `next` through those of `after`. `runFrom` is
+  // the first of the unchanged entries that precede `at`.
   let [next, runFrom] = [0, 0]
   for (let at = 0; at <= before.count; at++) {
     const isPair = at < before.count && next < after.count
@@ -176,8 +182,9 @@ function ofCollection(
 }
 
 /**
- * What follows in the new node: the frames of entries that were left out, or the next frame of the
- * excerpt, with its own excerpt if it has one.
+ * How to restore one piece of the whole node. Bytes: the frames of entries that were left out. An
+ * `Excerpt`: the next frame of the excerpt's node, which has to be restored itself. Undefined: that
+ * next frame as it is.
  */
 type Place = Uint8Array | Excerpt | undefined
 
@@ -257,6 +264,7 @@ class Entries {
     return areSameRuns(this.#bytes, start, end, other.#bytes, other.#at(2 * otherIndex))
   }
 
+  /** The index of each property, in the order in which JavaScript would list them. */
   byName(): Map<string, number> {
     const names = Array.from(
       { length: this.count },
@@ -272,7 +280,11 @@ class Entries {
   }
 }
 
-/** It reads every item of a state, so it allocates nothing. @throws WireError */
+/**
+ * Where the CBOR item at `start` ends. This runs for every item of a state, so it allocates
+ * nothing.
+ * @throws WireError
+ */
 function endOfItem(bytes: Uint8Array, start: number): number {
   let at = start
   for (let left = 1; left > 0; left--) {

@@ -1,5 +1,6 @@
-// Carries a state and its tree from one declaration to the next. A field keeps its history if it
-// keeps its type, and either its name or a name that `crdt.renamed` declares.
+// Carries a state and its tree (tree.ts) over to new code, whose declaration of `crdt` fields
+// (declaration.ts) may differ. A field keeps its history of writes if it keeps its type, and either
+// its name or a name that `crdt.renamed` declares.
 //
 //   stored state ──renamedState──► onUpgrade ──► new state
 //   stored tree  ──retyped─────────────────────► the tree in which that state is recorded
@@ -18,10 +19,10 @@ import {
 } from './declaration.ts'
 import type { Tree, TreeNode } from './tree.ts'
 
-/** The new name of each field of one record that moves, by its old name. */
+/** For each renamed field of one record: its new name, by its old name. */
 type Renames = ReadonlyMap<EntryKey, string>
 
-/** The same, memoized for one pair of declarations, because all entries of a map have one type. */
+/** `renamesBetween`, memoized during one upgrade, because all entries of a map have one type. */
 type RenamesOf = (before: Declaration, after: Declaration) => Renames
 
 function fieldsOf(type: Declaration | undefined): Map<string, Declaration> {
@@ -35,7 +36,8 @@ export function renamesBetween(
 ): Renames {
   const [former, next] = [fieldsOf(before), fieldsOf(after)]
   const renames = new Map<EntryKey, string>()
-  // A rollback takes a rename back.
+  // A rollback undoes a rename: the former code had renamed a field, and the new code has the old
+  // name.
   for (const [name, { formerNames = [] }] of former) {
     const restored = formerNames.find((one) => next.has(one) && !former.has(one))
     if (restored !== undefined && !next.has(name)) renames.set(name, restored)
@@ -73,8 +75,8 @@ export function renamedState(
 }
 
 /**
- * The data may not fit `after` yet. For example, earlier code may have kept a map as a plain
- * object.
+ * Renames the fields in one part of the state. The data may not fit `after` yet. For example,
+ * earlier code may have kept a map as a plain object.
  */
 function renamedPart(
   part: Part,

@@ -1,5 +1,9 @@
-// The operations on the states of an object whose fields merge by themselves. Each takes and
-// returns encoded states. A "plain" state is one without its bookkeeping (stored.ts), as handlers
+// The operations on the states of an object with `crdt` fields: create, write, merge, upgrade and
+// restore. Start reading this folder here, and at tree.ts. The objects core calls these around each
+// handler (dht/objects/src/events/crdt.ts).
+//
+// Each operation takes and returns encoded states. A stored state includes its bookkeeping, which
+// is the encoded tree of its writes (stored.ts). A "plain" state is one without that, as handlers
 // see it.
 
 import type { Millis } from '@halley/basics'
@@ -40,7 +44,10 @@ function encode(state: Value): EncodedValue {
   return encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
 }
 
-/** Undefined for bytes that a peer has forged, or whose state was edited in an export. */
+/**
+ * The result of `read`, or undefined if the bookkeeping is malformed: a peer has forged it, or
+ * somebody has edited its state in an export.
+ */
 function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return unlessInvalid(read)
@@ -66,7 +73,8 @@ function storedTree(state: EncodedValue): OpenTree | undefined {
 }
 
 /**
- * The tree of a stored state. If that has none with this declaration, its data is adopted.
+ * The tree of a stored state. If the state has no tree with this declaration, a new one is made,
+ * with the state's data as its baseline (changes.ts).
  * @throws ModelError VALUE_INVALID
  */
 function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
@@ -77,8 +85,8 @@ function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
 }
 
 /**
- * The tree that has the state as given data, and continues the writes of the fields that keep their
- * types.
+ * The tree after an upgrade has produced `state`. Fields that keep their types keep their writes
+ * from `former`, and all differences are recorded as a baseline (changes.ts).
  */
 function upgradedTree(
   former: Tree | undefined,
@@ -100,13 +108,14 @@ function upgradedTree(
 }
 
 /**
- * A write that no client has asked for. Several nodes may make the same one, which must count once.
- * So it is not named after a dot.
+ * A write that no client has asked for. Several nodes may make the same write, and it must count
+ * once. So neither its actor nor its stamp depends on the node.
  */
 function derivedWrite({ writers }: Tree, actor: string, from: Dated): Write {
   return soleWrite(actor, Math.max(Math.floor(from.writtenAt), writers.latest + 1))
 }
 
+/** The write in which a handler's changes are recorded: the tree's open one, or else a new one. */
 function nextWrite({ open, writers }: OpenTree, now: Millis): Write {
   return open ?? openWrite(Math.max(Math.floor(now), writers.latest + 1))
 }
@@ -161,8 +170,8 @@ export function createdState(
 }
 
 /**
- * The state after a handler has made `plain` of it. It is the same array if there is nothing to
- * record, and `plain` if the state has no declaration.
+ * The state to store after a handler has changed `before` into `plain`. It is `before.state` itself
+ * if there is nothing to record, and `plain` if the state has no declaration.
  * @throws ModelError VALUE_INVALID
  */
 export function writtenState(
@@ -198,7 +207,10 @@ function touchedPartOf(
   return { ...excerpt, tree: head.read(excerpt.node, decode(head.declaration, excerpt.before)) }
 }
 
-/** The state after an onMerge has made `plain` of it. @throws ModelError VALUE_INVALID */
+/**
+ * The state to store after onMerge has changed `merged` into `plain`.
+ * @throws ModelError VALUE_INVALID
+ */
 export function adjustedState(merged: Dated, plain: EncodedValue): EncodedValue {
   const tree = treeOf(merged, declarationOfState(merged.state) as RecordDeclaration)
   const state = checked(tree.declaration, plain)
@@ -209,8 +221,8 @@ export function adjustedState(merged: Dated, plain: EncodedValue): EncodedValue 
 }
 
 /**
- * The state after an upgrade has made `plain` of it. The fields that keep their types keep their
- * writes.
+ * The state to store after an upgrade has changed `before` into `plain`. The fields that keep their
+ * types keep their writes.
  * @param isDeclared whether the former code had such fields. Otherwise anybody may have written
  *   what looks like bookkeeping
  * @throws ModelError VALUE_INVALID
@@ -223,7 +235,8 @@ export function upgradedState(
 ): EncodedValue {
   const state = checked(declaration, plain)
   const stored = isDeclared ? storedTree(before.state) : undefined
-  // Other bytes would count as a change of the state.
+  // An upgrade that changes nothing keeps the stored bytes, because others would count as a change
+  // of the state.
   const isSame =
     areEqualParts(stored?.declaration, declaration) &&
     areSameBytes(plain, splitState(before.state).plain)
@@ -233,7 +246,8 @@ export function upgradedState(
 }
 
 /**
- * The state with the writes of all versions. It is exact if none of them has been lost.
+ * The state with the writes of all versions. `isExact` says that no write has been lost
+ * (exactness.ts).
  * @throws ModelError VALUE_INVALID
  */
 export function mergedState(
@@ -274,7 +288,10 @@ export function restoredState(
   return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
 }
 
-/** A stored version has no write without a dot, unless a peer has forged it. */
+/**
+ * The tree with its open write, if any, among its writers. A stored version has no open write
+ * unless a peer has forged it.
+ */
 function closed({ open, ...tree }: OpenTree): Tree {
   if (open !== undefined) tree.writers.adopt(open.line)
   return tree

@@ -1,12 +1,14 @@
-// How a version stores the tree of its state (tree.ts): as bytes in one more property of that
-// state, its bookkeeping. So replication, the rules of ../record/reconcile.ts, backups and exports
-// need not know of it, and two states that different writes have made never count as equal.
+// How a version stores the tree of its `crdt` fields (tree.ts): as bytes in one more property of
+// its state, called the bookkeeping. So replication, the rules of ../record/reconcile.ts, backups
+// and exports need not know of the tree. And two states that different writes have made never count
+// as equal.
 //
 //   bookkeeping   MAGIC · seal · actor (8 bytes) · first (6 bytes) · the tree (codec.ts)
 //
-// A handler's changes are recorded before their version has a dot. So they are stored as "the last
-// write", and `seal` fills in the header once the dot is known. Whoever reads the tree next adds
-// that write to its line.
+// A handler's changes are recorded before their version has a dot, the id of its write
+// (../record/version.ts). So they are stored as "the last write", without an actor. The function
+// `seal` fills in the header once the dot is known. The next reader of the tree adds that write to
+// its line (writers.ts).
 import { unlessInvalid } from '../errors.ts'
 import type { Actor } from '../record/version.ts'
 import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
@@ -19,6 +21,11 @@ export const BOOKKEEPING_FIELD = '#halley:crdt'
 /** The last byte is the version of the format. */
 export const MAGIC = Uint8Array.of(0xc4, 0xd7, 1)
 
+/**
+ * The byte that says what has become of the last write. `open`: it has no dot yet. `alone` and
+ * `besideSiblings`: it has one, and the record then had no other version with bookkeeping, or had
+ * one.
+ */
 export const SEAL = { noLastWrite: 0, open: 1, besideSiblings: 2, alone: 3 } as const
 
 export const ACTOR_DIGITS = 16
@@ -32,7 +39,10 @@ export interface Split {
   readonly bookkeeping: Uint8Array | undefined
 }
 
-/** An event needs the same state several times, and tells states apart by their identity. */
+/**
+ * Cache of `splitState`. An event needs the same state several times, and compares states by
+ * identity, so it has to get the same arrays each time.
+ */
 const splits = new WeakMap<EncodedValue, Split>()
 
 export function splitState(state: EncodedValue): Split {
@@ -48,7 +58,10 @@ function splitAtFront(state: EncodedValue): Split | undefined {
   return { plain, bookkeeping: state.subarray(found.start, found.end) }
 }
 
-/** JavaScript puts names that are numbers first, so the bookkeeping may have moved in an export. */
+/**
+ * The slow way, for bookkeeping that is not the first property. It may have moved in an export,
+ * because JavaScript puts names that are numbers first.
+ */
 function splitAnywhere(state: EncodedValue): Split {
   const value = unlessInvalid(() => decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES))
   if (!isPlainObject(value)) return { plain: state, bookkeeping: undefined }
@@ -69,7 +82,8 @@ export function withBookkeeping(plain: EncodedValue, bookkeeping: Uint8Array): E
 }
 
 /**
- * The state with the name of its last write, if that is missing.
+ * The state with the actor and the counter of its last write filled in. Unchanged unless that write
+ * is open.
  * @param first the write has seen all dots of its actor from this counter on
  * @param isAlone the record has no other version with bookkeeping
  */

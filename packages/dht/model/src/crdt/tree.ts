@@ -1,5 +1,7 @@
 // A state as a tree of the writes that have made it, and the merge of two such trees. The tree has
-// a node for each field, entry and element.
+// a node for each field, entry and element. A "mark" on a node is one write to it, with the value
+// that was written. The "sides" of a merge are the two concurrent states. writers.ts says how
+// writes are named, and states.ts has the operations that the rest of Halley calls.
 //
 // One rule serves all types (Bieniusa et al., "An optimized conflict-free replicated set", 2012). A
 // write replaces the marks that a node has with its own, and a removal leaves none. In a merge, a
@@ -31,8 +33,8 @@ import { type Line, type Write, Writers } from './writers.ts'
 
 export interface Mark extends Write {
   /**
-   * When the value was assigned. It is 0 for initial values and for adopted data, so that they
-   * never beat an assignment.
+   * When the value was assigned. It is 0 for initial values, and for data that an upgrade has given
+   * the object ("adopted" data), so that these never beat an assignment.
    */
   readonly rank: Millis
   /** Undefined in the mark of a container, and for a field that was deleted. */
@@ -41,10 +43,11 @@ export interface Mark extends Write {
 
 export interface TreeNode {
   readonly key: EntryKey
-  /** The winner comes first. */
+  /** One for each concurrent write. The winner, whose value the node has, comes first. */
   marks: readonly Mark[]
+  /** For a counter: its increments (counter.ts). */
   spans: Spans
-  /** By `idOf` their keys. */
+  /** For a set, a map or a record: its entries, by `idOf` their keys. */
   entries: Map<string, TreeNode> | undefined
 }
 
@@ -64,10 +67,12 @@ export function newNode(key: EntryKey): TreeNode {
   return { key, marks: NO_MARKS, spans: NO_SPANS, entries: undefined }
 }
 
+/** Whether a write keeps the node in its set or map. */
 export function isPresent({ marks, spans }: TreeNode): boolean {
   return marks.length > 0 || hasIncrements(spans)
 }
 
+/** Whether the node holds nothing, not even a tombstone, so that it can be dropped. */
 export function isEmpty({ marks, spans, entries }: TreeNode): boolean {
   return marks.length === 0 && spans.length === 0 && !entries?.size
 }
@@ -78,8 +83,8 @@ export function baseOf({ marks: [mark] }: TreeNode, initial: number): number {
 }
 
 /**
- * A merge cannot refuse a sum that is too large. It stops at the limit, because a value that does
- * not fit its type would fail every later write.
+ * The value of a counter. A merge cannot refuse a sum beyond the safe integers. So the value stops
+ * at that limit, because a value that does not fit its type would fail every later write.
  */
 export function countOf(node: TreeNode, initial: number): number {
   const sum = baseOf(node, initial) + sumOf(node.spans)
@@ -117,8 +122,8 @@ function compareBytes(a: Part, b: Part): number {
 }
 
 /**
- * Orders the marks of a node, with the winner first. Every node has to choose the same one, so the
- * values break ties.
+ * Orders the marks of a node, with the winner first. Every replica has to choose the same winner,
+ * so the values break ties.
  */
 function byPrecedence({ type }: Declaration): (a: Mark, b: Mark) => number {
   const sign = type === 'max' ? 1 : -1
@@ -127,8 +132,9 @@ function byPrecedence({ type }: Declaration): (a: Mark, b: Mark) => number {
   const first = type === 'max' || type === 'min' ? scoreOf : ({ rank }: Mark) => rank
   return (a, b) =>
     first(b) - first(a) ||
-    // Adopted data is as recent as the version that it was in. The stamp of any other mark may be
-    // that of a repetition (changes.ts).
+    // Between two marks of adopted data, the stamps decide: each is the time of the version that
+    // had the data. The stamp of any other mark may only be that of a write which has repeated its
+    // value (changes.ts), so it counts after the value.
     (a.rank === 0 && b.rank === 0 ? b.at - a.at : 0) ||
     compareBytes(b.value, a.value) ||
     b.at - a.at ||
@@ -137,7 +143,7 @@ function byPrecedence({ type }: Declaration): (a: Mark, b: Mark) => number {
 
 /** The tree that has the writes of both. They have the same declaration. */
 export function mergeTrees(one: Tree, other: Tree): Tree {
-  // The order matters to counters (`mergeSpans`).
+  // `mergeSpans` needs `a` to be the side whose archive of everybody ends later.
   const [a, b] = other.writers.horizon > one.writers.horizon ? [other, one] : [one, other]
   const writers = Writers.union(a.writers, b.writers)
   const root = new Merge(writers, a.writers, b.writers).nodes(a.root, b.root, a.declaration)

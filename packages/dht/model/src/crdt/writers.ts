@@ -1,3 +1,23 @@
+// Tracks which writes a state has seen: the causal context of its `crdt` fields. The merge in
+// tree.ts needs it to tell a write that the other state has removed from one that it has never
+// seen. A write is named by its line and its stamp:
+//
+//   stamp    the time of the write in milliseconds, raised if necessary to exceed every stamp that
+//            the state has
+//   line     a run of writes by one actor (../record/version.ts), each of which has seen those
+//            before it. So one stamp says how much of a line a state has seen
+//   period   the lines of one database, until that database leaves the object alone for RESTING_MS
+//
+// Each start of a node begins a new line, so old lines have to be forgotten. They go into an
+// archive, which is one line that stands for all of them:
+//
+//   the archive of a period    takes all but the period's latest RECENT_LINES
+//   the archive of everybody   takes the periods that have ended over GRACE_MS ago, if there are
+//                              many. The code also calls it the global archive
+//
+// A merge of two states is exact unless one has a write that the other has never seen, but that its
+// archive covers. docs/build/objects/crdt.md says when that can happen.
+
 import type { Millis } from '@halley/basics'
 import { type Actor, databaseOf } from '../record/version.ts'
 
@@ -21,28 +41,33 @@ export interface Line {
 
 export interface Write {
   readonly line: Line
+  /** The stamp. */
   readonly at: Millis
 }
 
 const DAY_MS = 86_400_000
 
 /**
- * A node that was restored from an old copy of its disk may start this often, less one, before it
- * meets the writes that the copy lacks.
+ * How many of a period's latest lines stay out of its archive. So a node that was restored from an
+ * old copy of its disk may start three times before it meets the writes that the copy lacks.
  */
 const RECENT_LINES = 4
 const RESTING_MS = 7 * DAY_MS
-/**
- * How long a partition may last. A period may be continued until it has rested, so it is kept that
- * much longer.
- */
+/** The longest network partition after which a merge is still exact. */
 export const PARTITION_MS = 30 * DAY_MS
+/**
+ * How long a period is kept after its last write. Its database may continue it for RESTING_MS, and
+ * a partition may hide that for PARTITION_MS.
+ */
 const GRACE_MS = RESTING_MS + PARTITION_MS
-/** So many periods are kept however old they are, and so many at most. */
+/** The latest FEWEST_PERIODS are kept however old they are. No more than MOST_PERIODS are kept. */
 const FEWEST_PERIODS = 16
 const MOST_PERIODS = 256
 
-/** A line of its own, for a write whose actor is not known yet, or that has none. */
+/**
+ * A write on a new line of its own. It is for a write whose actor is not known yet, or that no
+ * client has asked for.
+ */
 export function soleWrite(actor: Actor, at: Millis): Write {
   return { line: { actor, first: 1, since: at, from: at, to: at }, at }
 }
@@ -55,6 +80,7 @@ export function isGlobalArchive({ actor }: Line): boolean {
   return actor === ''
 }
 
+/** The name of the line's period. */
 function periodOf(line: Line): string {
   return `${isArchive(line) ? line.actor : databaseOf(line.actor)} ${line.since}`
 }
@@ -71,6 +97,7 @@ function endOf(period: readonly Line[]): Millis {
   return period.reduce((end, { to }) => Math.max(end, to), 0)
 }
 
+/** The lines that one state has seen. */
 export class Writers {
   /** The lines of each period, including its archive. */
   readonly #periods = new Map<string, Line[]>()
@@ -80,7 +107,7 @@ export class Writers {
     for (const line of lines) this.adopt(line)
   }
 
-  /** The writes that either side has seen. */
+  /** The writes that either of two states has seen. */
   static union(a: Writers, b: Writers): Writers {
     const union = new Writers()
     for (const line of [...a.lines, ...b.lines]) union.#learn(line)
@@ -108,12 +135,13 @@ export class Writers {
     return this.#everybody?.to ?? 0
   }
 
-  /** Takes a new line as it is, because writes refer to it. */
+  /** Adds a new line. It keeps this very object and makes no copy, because writes refer to it. */
   adopt(line: Line): void {
     if (isGlobalArchive(line)) this.#everybody = line
     else this.#periods.getOrInsertComputed(periodOf(line), () => []).push(line)
   }
 
+  /** Adds a copy of the line, or extends the line if it is known already. */
   #learn(given: Line): void {
     const line = this.#find(given)
     if (line === undefined) return this.adopt({ ...given })
@@ -149,6 +177,7 @@ export class Writers {
     return this.place(line)
   }
 
+  /** Extends the period's archive up to the start of its latest RECENT_LINES. */
   #archiveLines(period: readonly Line[], database: string): void {
     const latestFirst = period.filter((line) => !isArchive(line)).sort((a, b) => b.to - a.to)
     if (latestFirst.length <= RECENT_LINES) return
@@ -159,6 +188,7 @@ export class Writers {
     if (to >= since) this.#learn({ actor: database, first: 0, since, from: since, to })
   }
 
+  /** Extends the archive of everybody over the periods that are too old, or too many. */
   #archivePeriods(now: Millis): void {
     const ends = [...this.#periods.values()].map(endOf).sort((a, b) => b - a)
     const to = ends.find(
@@ -167,6 +197,7 @@ export class Writers {
     if (to !== undefined) this.#learn({ actor: '', first: 0, since: 0, from: to, to })
   }
 
+  /** Removes the lines that an archive covers. */
   #dropArchived(): void {
     for (const [id, lines] of this.#periods) {
       const isForgotten = this.#everybody !== undefined && endOf(lines) <= this.horizon
@@ -181,7 +212,8 @@ export class Writers {
   }
 
   /**
-   * The line here that has the writes of `line`, which belongs to a state that this one includes.
+   * The line of this state that holds the writes of `line`: the same line, or the archive that it
+   * has gone into. `line` comes from a state whose writes this one has all seen.
    */
   place(line: Line): Line {
     return (

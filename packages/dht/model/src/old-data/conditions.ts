@@ -1,6 +1,7 @@
-// Conditional requests as releases up to 0.3.0 sent them: as the value of a put, with a pin that no
-// object's code has. The hashes in stored receipts cover this form, and 0.9.0 still sends it to a
-// peer whose level it does not know yet. The value is:
+// Conditional requests as releases up to 0.3.0 sent them: as the value of a put. A special pin (the
+// hash of the code that a request expects), which no object's code has, identifies such a put. The
+// hashes in stored receipts cover this form, and 0.9.0 still sends it to a peer whose protocol
+// level it does not know yet. The value is:
 //
 //   operation (1 byte) · conditions · the parts of this operation, or the record to restore
 import type { ClientRequest, DeleteRequest, PutRequest } from '../requests/request.ts'

@@ -1,10 +1,10 @@
-// Says what a bundle means where that depends on the release that compiled it. Deployed code keeps
-// that meaning until it is compiled again.
+// Tells which behaviours a bundle (an object's compiled code) has, where that depends on the
+// release that compiled it. Deployed code keeps its behaviour until it is compiled again.
 //
 // A bundle does not name its release. A version in it would give every class a new hash at each
 // upgrade, and so run every `onUpgrade` again. So each fact is read from a text that the compiler
 // has written since that release, and has to keep writing (test/releases/released/programs). What a
-// bundle declares is in ../bundle.ts and ../rules.ts.
+// bundle declares is in ../record/bundle.ts and sandbox/src/rules.ts.
 import { classNameOf, isWorkflow, requestedGroups } from '../record/bundle.ts'
 
 /** Each fact is computed when it is read, because it may take a search through megabytes. */

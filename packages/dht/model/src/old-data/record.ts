@@ -1,5 +1,5 @@
-// A record as releases up to 0.3.0 store it. The hash of a request to restore a record covers this
-// form.
+// Converts a record to the form in which releases up to 0.3.0 store it. That is still needed for
+// the hash of a request that restores a record, which covers this form (conditions.ts).
 import { defined } from '@halley/basics'
 import type { Code } from '../record/code.ts'
 import type { ObjectRecord, Sibling } from '../record/record.ts'

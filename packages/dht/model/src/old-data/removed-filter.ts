@@ -10,10 +10,12 @@ import { sha256 } from '../record/key.ts'
 export const FILTER_CHARACTERS = 590
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
+/** Whether the name may be in the filter. False is certain. */
 export function mayHave(filter: string | undefined, name: string): boolean {
   return !!filter && bitsOf(name).every(([at, bit]) => DIGITS.indexOf(filter.charAt(at)) & bit)
 }
 
+/** The filter with these names added. */
 export function withNames(filter: string | undefined, names: readonly string[]): string {
   const digits = Array.from({ length: FILTER_CHARACTERS }, (_, at) =>
     Math.max(0, DIGITS.indexOf(filter?.charAt(at) ?? ''))

@@ -23,13 +23,14 @@ const ERRORS: Record<MissingBody, { readonly code: string; readonly body: string
   'cut-off': { code: 'WEBHOOK_FAILED', body: 'that was cut off' }
 }
 
-/** The error that stands for the answer's own, or for its missing body. */
+/** The error of an answer in the old form: its own, or one that says that its body is missing. */
 export function toLegacyError({ status, error, missingBody }: Answer): SendError | undefined {
   if (missingBody === undefined) return error
   const { code, body } = ERRORS[missingBody]
   return { code, message: `the destination answered ${status}, with a body ${body}` }
 }
 
+/** Turns the error of an answer with a 2xx status back into `missingBody`. */
 export function fromLegacyAnswer<T extends Answer>(answer: T): T {
   const { status = 0, error } = answer
   if (error === undefined || status < 200 || status >= 300) return answer

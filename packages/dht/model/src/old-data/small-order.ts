@@ -1,7 +1,7 @@
 // Verifies the Ed25519 signatures whose key, or whose first half R, is a point of small order. Any
-// author can make one. RFC 8032 permits them, and Node.js accepted them, but Node.js 26 refuses
-// them all. Nodes have to agree on a signature, also with their own past: a stored record with one
-// invalid entry is invalid as a whole.
+// signer can make such a signature on purpose. RFC 8032 permits them, and Node.js accepted them,
+// but Node.js 26 refuses them all. Nodes have to agree on a signature, also with their own past: a
+// stored record with one invalid entry is invalid as a whole.
 import { createHash } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { bytesToNumberLE, equalBytes } from '@noble/curves/utils.js'
@@ -13,8 +13,8 @@ const POINT_BYTES = 32
 /**
  * Whether the signature is valid, by OpenSSL's equation R = sB - hA. Undefined if it is an ordinary
  * one, on which all versions of Node.js agree.
- * @param beforeSlowCheck called if the check will take milliseconds. Placeholders such as zeros do
- *   not.
+ * @param beforeSlowCheck called if the check will take milliseconds. A placeholder, such as a
+ *   signature of zeros, is refused without that check.
  */
 export function verifySmallOrder(
   key: Uint8Array,

@@ -1,5 +1,6 @@
-// Timers as releases up to 0.3.0 store them. Their entries have no room for the retry of a
-// repeating timer, or for the mark of the default timer (packages/dht/model/wire.md, "Old forms"):
+// Converts timers to and from the form in which releases up to 0.3.0 store them. That form has no
+// fields for the retry of a repeating timer (`Timer.scheduled`), or for the default timer
+// (`Timer.given`). So it encodes them in other fields (README.md in this folder):
 //
 //   the default timer   has an interval and `failures: 1`
 //   a retry             is a second entry: a timer that runs once, thousands of years after the

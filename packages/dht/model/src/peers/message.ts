@@ -235,8 +235,8 @@ type MessageContent =
     }
   /**
    * Asks a home whether these copies may shrink to tombstones, or be purged. `digests` has 8 bytes
-   * for each. With `isAgreed`, all homes have said yes, and the receiver does it. Answered by
-   * `ended`.
+   * for each. With `isAgreed`, all homes have said yes, and the receiver carries out the step.
+   * Answered by `ended`.
    */
   | {
       readonly type: 'end'
@@ -259,13 +259,13 @@ type MessageContent =
    */
   | { readonly type: 'catalog'; readonly revision: number }
   /**
-   * Asks for the logs or counts of a class, and answers that. Only ordered/classes/src/activity
-   * reads the body.
+   * `inquiry` asks for the logs or counts of a class, and `report` answers it. Only
+   * ordered/classes/src/activity reads the body.
    */
   | { readonly type: 'inquiry' | 'report'; readonly body: Uint8Array }
   /**
    * Asks the sender of a copy for a source that it has omitted. Answered by `source`. The id is 0.
    */
   | { readonly type: 'fetch'; readonly hash: string }
-  /** Without `source` if the node no longer has it. */
+  /** Answers `fetch`. `source` is absent if the node no longer has it. */
   | { readonly type: 'source'; readonly hash: string; readonly source?: string }

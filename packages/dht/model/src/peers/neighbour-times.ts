@@ -1,11 +1,20 @@
-// The times of the rules by which a node judges its neighbours: who stores, whose word counts, and
-// when a key is free. They stand together because they depend on each other. Each comment says how,
-// and ../test/neighbour-times.test.ts asserts it. Most rules use one of four scales:
+// The durations in the rules by which a node of the overlay judges its neighbours: which nodes
+// store, whose answers count, and when a key counts as unused. They stand together because they
+// depend on each other. Each comment says how, and ../../test/neighbour-times.test.ts asserts it.
+// Most rules use one of four scales:
 //
 //   ARRIVAL_MS      5 s      nodes that start together have all met
 //   MEETING_MS      1 min    a node has met every neighbour that is up, and forgotten the others
 //   TRANSITION_MS   10 min   copies and groups have followed a change of homes
 //   OUTAGE_MS       1 day    an operator has brought stopped machines back
+//
+// Two files explain most of the rules, and their terms:
+//
+//   membership/src/overlay/standing.ts   a new node is on probation, and stores nothing, until it
+//                                        becomes a home. A leaving home hands its copies over
+//   replication/src/repair/outages.ts    a "view" is a saved list of former homes. A key is "in
+//                                        doubt" while all its homes in a view are missing, and
+//                                        nodes send such doubts to new homes
 //
 // Timeouts of single messages, and the lifetimes of caches, stay with their code.
 
@@ -18,8 +27,8 @@ export const CLOCK_SKEW_MS = 60_000
 // ── a node joins ──
 
 /**
- * Homes that a node meets within this time of each other came together. A node waits this long
- * before it sends or judges doubts.
+ * Homes that a node meets within this time of each other count as having started together. A node
+ * waits this long before it sends or judges doubts.
  */
 export const ARRIVAL_MS = 5_000
 
@@ -30,8 +39,8 @@ export const ARRIVAL_MS = 5_000
 export const MEETING_MS = 60_000
 
 /**
- * For this long after a change, the former state still counts. It exceeds MEETING_MS and a handover
- * together, even by a skewed clock.
+ * For this long after the homes of a key have changed, the former state still counts. It exceeds
+ * MEETING_MS and a handover together, even by a skewed clock.
  *
  * - A newcomer is on probation, and then a new home, whose predecessors keep their copies. Only
  *   these two follow `tuning.probationMs`.

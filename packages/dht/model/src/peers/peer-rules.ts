@@ -6,9 +6,9 @@
 //   has none, but stays on loopback            yes            no
 //   has none, and strangers can reach it       yes            yes
 //
-// Strangers also reach a node on loopback through its peers. So it moves to the last row when it
-// meets a node that they can reach (network/src/cluster/own-greeting.ts). Read `isOpenNetwork` at
-// each use, and keep no copy.
+// Strangers also reach a node on loopback through its peers. So such a node moves to the last row
+// when it meets a peer that strangers can reach (network/src/cluster/own-greeting.ts). Read
+// `isOpenNetwork` at each use, and keep no copy.
 import type { NodeId } from '../requests/request.ts'
 
 /**

@@ -1,6 +1,6 @@
 // The header comments of a bundle, which is an object's code with its imports, compiled into one
-// module. They say what the code is without running it. `readObject` writes them, and nodes and the
-// command line read them.
+// module. They say what the code is without running it. The bundler
+// (packages/ordered/aso/src/bundle) writes them, and nodes and the command line read them.
 
 const BUNDLE = '// halley bundle'
 const CLASS = /^\/\/ halley bundle of class (\S{1,256})\n/
@@ -98,8 +98,8 @@ export function warningLines(warnings: readonly string[]): string {
 }
 
 /**
- * The bundle without the notes before its last line, the source map. They do not change what it
- * does.
+ * The bundle without the comments about warnings and changes, which stand before its last line, the
+ * source map. They do not affect what the code does.
  */
 export function withoutWarnings(code: string): string {
   const lastLineAt = code.trimEnd().lastIndexOf('\n') + 1

@@ -23,7 +23,7 @@ export function mergeToFit(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   return isOneOfThem || recordOverflow(both) === undefined ? both : a
 }
 
-/** The maximum number of bytes that a sibling can take when it is encoded. */
+/** An upper bound on the bytes that this version takes when it is encoded. */
 export function siblingBytes(content: Content): number {
   const { code, state, timers = [], owner = '' } = content
   let bytes = state.length + owner.length + CONTENT_FIELDS.sizeOf(content) + SIBLING_OVERHEAD

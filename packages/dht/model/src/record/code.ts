@@ -25,7 +25,10 @@ export interface Code extends Extensible {
   readonly handlers: readonly string[]
   /** The signature of an operator who vouches for the code. */
   readonly signature?: string
-  /** The source is left out, and empty here. Only on the disk and in messages (sources.ts). */
+  /**
+   * The source is left out, and empty here. That happens only on the disk and in messages
+   * (sources.ts).
+   */
   readonly isOmitted?: true
   /** An operator has deployed the code in a private cluster (dht/objects/src/budgets/trust.ts). */
   readonly isDeployed?: true

@@ -22,9 +22,9 @@ export function digestOf(key: Key, { context, siblings }: ObjectRecord): Bits64 
 export const CONTENT_DIGEST_BYTES = 8
 
 /**
- * A digest of the state, code, owner, replication and lifetime of all versions. It does not depend
- * on when they were written, or on when their timers are due next: an object whose timer has run
- * without a change has the same digest.
+ * A digest of the state, code, creator's key, quorum and lifetime of all versions. It does not
+ * depend on when they were written, or on when their timers are due next: an object whose timer has
+ * run without a change has the same digest.
  * @returns no bytes for a record without versions
  */
 export function contentDigest({ siblings }: Pick<ObjectRecord, 'siblings'>): Uint8Array {

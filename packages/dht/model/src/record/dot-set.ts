@@ -1,6 +1,7 @@
-// A set of dots (version.ts), stored as ranges of counters. A version vector cannot name a write
-// without all earlier ones of its actor, although those may have gone to a sibling. This set is
-// exact, and without siblings it is as short as a vector.
+// A set of dots, the ids of writes (version.ts), stored as ranges of counters. history.ts uses it
+// to name the ancestors of a version. A version vector would not do: it cannot name a write without
+// all earlier ones of its actor, although those may belong to a sibling. This set is exact, and
+// without siblings it is as short as a vector.
 import { hex, list, struct, whole } from '../wire/codecs.ts'
 import type { Actor, Dot } from './version.ts'
 
@@ -58,7 +59,10 @@ export function unionOf(sets: readonly DotSet[]): DotSet {
   return union
 }
 
-/** Adds the range at the end, or joins it with those that it touches, in the place of the first. */
+/**
+ * Adds the range at the end, if there is room. If it touches or overlaps ranges of the set, they
+ * are joined instead, in the place of the first.
+ */
 function add(set: DotRange[], range: DotRange): void {
   let { first, last } = range
   let place = set.length

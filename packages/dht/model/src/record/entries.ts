@@ -302,7 +302,10 @@ function lists(users: readonly string[] | undefined, user: string): boolean {
   return userSets.get(users)?.has(user) === true
 }
 
-/** @param key has the form `OWNER/NAME` */
+/**
+ * The role in which the author has written this entry, under these rules.
+ * @param key has the form `OWNER/NAME`
+ */
 export function standingOf(
   key: string,
   { writers, banned, validator, history }: SignedRules,

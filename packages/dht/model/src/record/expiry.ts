@@ -14,8 +14,9 @@ import { endOfLife, reconciledSiblings } from './siblings.ts'
 const NO_STATE = new Uint8Array(0)
 
 /**
- * From when on the record does not need a version's content. A version with code may give its code
- * or its state to a sibling (reconcile.ts), so it is needed until all have ended.
+ * The time from which the record no longer needs a version's content. Undefined if there is none. A
+ * version with code may give its code or its state to a sibling (reconcile.ts), so it is needed
+ * until all have ended.
  */
 function unneededFrom(
   record: ObjectRecord,
@@ -71,10 +72,11 @@ export function isDeletion({ kind, writtenAt, expiresAt }: Sibling): boolean {
 }
 
 /**
- * Whether a concurrent write that the record has yet to meet could need a version that has expired
- * by `time`. A renewal of the lifetime brings back the changes that it has not seen, and an owner's
- * deploy upgrades even an earlier object. The first version has no such changes: every renewal
- * continues it.
+ * Whether a concurrent write that has not arrived yet could need a version with code that has
+ * expired by `time`. Two kinds of write could. One that renews the lifetime brings back the changes
+ * that it has not seen. (An object's first version has no such changes, because every renewal
+ * continues it.) And a deploy that is signed with the creator's key upgrades even an earlier
+ * object.
  *
  * @returns since when a node may have had a copy from which to make such a write, or undefined if
  *   none could need the versions

@@ -1,6 +1,7 @@
 // The history of a version with code: which write last changed each of its parts, and which writes
-// the version knows. With it, reconcile.ts can tell a part that one side has changed from a part
-// that it has only copied.
+// the version knows. With it, reconcile.ts can tell whether one of two concurrent versions has
+// changed a part, or has only copied it. A write is named by its dot (version.ts), such as a1 or
+// b1:
 //
 //   a1 creates a mailbox             state: a1   timer: a1   knows a1
 //   a2 moves the timer               state: a1   timer: a2   knows a1, a2
@@ -9,8 +10,8 @@
 // A change is overwritten if some version knows it, but names another one for that part. So a2 has
 // overwritten the timer of b1, and b1 the state of a2.
 //
-// Forgetting is safe. A version without a history counts as having changed every part and knowing
-// only itself. It then overwrites nothing, and only its descendants overwrite it.
+// It is safe to lose a history. A version without a history counts as having changed every part and
+// knowing only itself. It then overwrites nothing, and only its descendants overwrite it.
 
 import type { Millis } from '@halley/basics'
 import { defined } from '@halley/basics'
@@ -36,9 +37,9 @@ import type { Timer } from './timer.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
 
 /**
- * The change that has given a setting its value, and then the concurrent changes that the version
- * knows without having overwritten them. The settings are the code, the lifetime, the quorum and
- * each timer. UNSTORED is the change of a merge that has yet to be stored.
+ * The writes behind one setting, which is the code, the lifetime, the quorum or a timer. The first
+ * has given the setting its value. Any others are concurrent changes that the version knows, but
+ * has not overwritten. UNSTORED stands for a merge that has yet to be stored.
  */
 export type Changes = readonly Dot[]
 
@@ -48,7 +49,8 @@ export interface History {
   /** The version, and those whose states have gone into it. */
   readonly ancestors: DotSet
   /**
-   * Those, and the siblings whose settings it has seen. Absent if it has only seen its ancestors.
+   * The ancestors, and the siblings whose settings the version has seen. Absent if it has only seen
+   * its ancestors.
    */
   readonly known?: DotSet | undefined
   /**
@@ -77,8 +79,8 @@ export interface TimerHistory {
   /** The last tick or upgrade that has changed it since. UNSTORED as for the state. */
   readonly advanced?: Dot | undefined
   /**
-   * What that has made of the timer, unless it has ended it. A remnant (lineage.ts) has no timers,
-   * so it needs this copy for its merge.
+   * The timer as `advanced` has left it. Absent if that write has ended the timer. A remnant
+   * (lineage.ts) has no timers, so it needs this copy for its merge.
    */
   readonly advancedTo?: Omit<Timer, 'name'> | undefined
   /** Only in stored histories, and unused. */
@@ -86,8 +88,8 @@ export interface TimerHistory {
 }
 
 /**
- * Of more concurrent changes, a history names only some. The others then count as overwritten by
- * the value that was merged from all.
+ * The most changes that a history names for one setting. Any others count as overwritten by the
+ * value that was merged from all.
  */
 const CONCURRENT_CHANGES = 4
 const TIMER_HISTORIES = 2 * TIMERS
@@ -158,6 +160,7 @@ export interface Basis {
   readonly clears?: readonly { readonly name: string }[]
 }
 
+/** The version's history. If it has none, one in which it has changed every part itself. */
 export function historyOf({ dot, history, timers = [] }: Version): History {
   if (history !== undefined && sameDot(history.of, dot)) return history
   const own = [dot]
@@ -180,7 +183,7 @@ export function isFirstVersion({ dot, history }: Version): boolean {
   return history === undefined || !sameDot(history.of, dot)
 }
 
-/** When the version's first ancestor was written. A stored version may lack it. */
+/** When the version's first ancestor was written. Undefined if the stored version does not say. */
 export function creationTimeOf(version: Version): Millis | undefined {
   return isFirstVersion(version) ? version.writtenAt : version.createdAt
 }
@@ -198,8 +201,8 @@ export function hasStateOf(version: Version, other: Version): boolean {
 }
 
 /**
- * The history of a version that takes the code of `donor`. It learns a tombstone's deploy here,
- * because `withSettingsOf` is given no tombstones.
+ * The history of a version that takes the code of `donor`. If the donor is a tombstone, its deploy
+ * is added to the history here. Otherwise `withSettingsOf` adds it, which is given no tombstones.
  */
 export function withDeployOf(version: Version, donor: Version): History {
   const own: History = { ...historyOf(version), hasDeploy: true }
@@ -213,9 +216,10 @@ export function timerHistoryOf({ timers }: History, name: string): TimerHistory 
 }
 
 /**
- * Whether the versions have their settings in common: both have code, and continue the same put.
- * Code that a former owner has deployed concurrently with handing the object on, or giving it up,
- * is not related to it, because nobody has vouched for that code.
+ * Whether the versions are relatives, which share their settings: both have code, and continue the
+ * same put. There is one exception. If a creator deploys code concurrently with handing the object
+ * to another key, or with giving it up, the two versions are not related, because nobody has
+ * vouched for that code.
  */
 export function areRelated(a: Version, b: Version): boolean {
   if (a.born !== b.born || a.code === undefined || b.code === undefined) return false
@@ -230,12 +234,13 @@ function hasSeenCode(version: Version, other: Version): boolean {
 }
 
 /**
- * The versions in groups of relatives. A group is limited, because the work of reconciling it grows
- * faster than its size.
+ * Divides the versions into families: groups in which all are related. A family has at most
+ * SIBLINGS members, because the work of reconciling it grows faster than its size.
  */
 export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
   const families: V[][] = []
-  // A version can be related to those of two owners, and then belongs to the later one.
+  // A version can be related to the versions of two successive creators. It then joins the family
+  // of the later one.
   const transfersOf = ({ ownership }: V): number => ownership?.transfers ?? 0
   for (const version of versions.toSorted((a, b) => transfersOf(b) - transfersOf(a))) {
     const family = families.find(
@@ -249,8 +254,8 @@ export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
 }
 
 /**
- * The families that share their lifetime, quorum and timers. Those of a deleted version have ended
- * with it.
+ * The families that share their lifetime, quorum and timers. Tombstones are left out, because their
+ * settings have ended with them.
  */
 export function undeletedFamiliesOf<V extends Version>(versions: readonly V[]): V[][] {
   return familiesOf(versions.filter(({ kind }) => kind === 'value'))
@@ -274,6 +279,7 @@ export function latestChanges(
 export function withSettingsOf(version: Version, sources: readonly Version[]): History {
   const own = historyOf(version)
   const all = sources.map(historyOf)
+  // The latest changes of one setting. That which has given `version` its value comes first.
   const changes = (
     changesOf: (history: History) => Changes,
     hasValue: (source: Version) => boolean
@@ -290,7 +296,8 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
   const timers = namesToKeep([version, own, ...all]).map((name): TimerHistory => {
     const setOf = (history: History): Changes => timerHistoryOf(history, name).set
     const timer = timerNamed(version, name)
-    // A clearing that has lost is left out, so all changes of a timer that exists have set it.
+    // If the timer exists, a concurrent change that cleared it has lost, and is left out. So all
+    // changes that the history names for an existing timer have set it.
     const isClearing = (change: Dot, at: number): boolean =>
       at > 0 &&
       sources.some((one) => !timerNamed(one, name) && includesDot(setOf(historyOf(one)), change))
@@ -354,6 +361,10 @@ export function nextHistory(
   })
 }
 
+/**
+ * The history from which a new version starts: that of its basis, with the changes of the relatives
+ * that the event has seen.
+ */
 function historyBefore({ version, siblings = [] }: Basis): History {
   const own = historyOf(version)
   if (siblings.length < 2) return own
@@ -372,9 +383,10 @@ function withStoredChanges(history: History, dot: Dot): History {
   return { ...history, lifetime: stored(history.lifetime), timers }
 }
 
+/** The writes that the new version continues or knows, including its own. */
 function nextKnowledge(dot: Dot, before: History): Pick<History, 'ancestors' | 'known'> {
-  // A set forgets its last ranges. So the changes that concurrent versions may still name move to
-  // the front, however old they are.
+  // A DotSet that is full drops its last ranges. So the changes that concurrent versions may still
+  // name move to the front, however old they are.
   const named = [before.state, ...before.code, ...before.lifetime, ...before.quorum]
   for (const { set } of before.timers) named.push(...set)
   const extended = (set: DotSet): DotSet =>
@@ -385,6 +397,7 @@ function nextKnowledge(dot: Dot, before: History): Pick<History, 'ancestors' | '
   return isSubset(known, ancestors) ? { ancestors } : { ancestors, known }
 }
 
+/** Which write has last changed the state of the new version, and whether that was an upgrade. */
 function nextState(
   { dot, state, code }: Version,
   { version: base }: Basis,
@@ -396,8 +409,8 @@ function nextState(
     return isChanged
       ? { state: dot }
       : { state: before.state, ...defined({ upgradedFrom: before.upgradedFrom }) }
-  // A concurrent version will run only the new code's onUpgrade. So what that of the former code
-  // has done now counts as a change.
+  // The code has changed. A concurrent version will run only the new code's onUpgrade. So whatever
+  // the former code's onUpgrade has done now counts as an ordinary change.
   const earlier = base.code?.handlers.includes('onUpgrade') ? undefined : before.upgradedFrom
   if (isChanged) return { state: dot, upgradedFrom: earlier ?? before.state }
   return { state: before.state, ...defined({ upgradedFrom: earlier }) }
@@ -466,7 +479,10 @@ export function timerNamed({ timers }: Pick<Version, 'timers'>, name: string): T
 
 const scratch = new Writer()
 
-/** The history, without as many of the ended timers as it has no room for. */
+/**
+ * Drops the histories of ended timers until the history fits into HISTORY_BYTES. Undefined if it is
+ * still too large.
+ */
 function fitted(version: Version, history: History): History | undefined {
   const { timers } = history
   if (timers.length === 0) return history

@@ -32,7 +32,10 @@ export interface InstanceTerms extends ClassVersion {
   readonly mode: (typeof INSTANCE_MODES)[number]
 }
 
-/** The placeholder version id (dot) in the reply of an instance that does not exist yet. */
+/**
+ * A placeholder for the id (dot) of a write that has not been stored. It is in the reply of an
+ * instance that does not exist yet, and in the history of a merge (unstored.ts).
+ */
 export const UNSTORED: Dot = { actor: '0'.repeat(16), counter: 1 }
 
 /**

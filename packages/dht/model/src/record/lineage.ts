@@ -1,23 +1,24 @@
 // Keeps what a node writes by itself from undoing what a client has written. A tick, a stored merge
 // and the upgrade of an instance each make a version that no client has asked for. Such a version
-// is derived, and its lineage names the clients' writes that it continues.
+// is derived, and its lineage names the clients' writes that it continues. `merge` and `applyEdits`
+// (record.ts) apply these rules:
 //
-//   1. A derived version goes when all those writes have been superseded, by clients or by a
+//   1. A derived version is dropped when all those writes have been superseded, by clients or by a
 //      deletion.
 //   2. If a tick has changed its state, it stays as a remnant instead, as long as the object lives
 //      on. A remnant is merged like any version (reconcile.ts), but runs no timers by itself.
-//   3. A version that only repeats another one with new timers also goes when that one has been
-//      changed in any way.
+//   3. A version that only repeats another one with new timers is also dropped when that one has
+//      been changed in any way.
 //
 //   one side ticks      {a:2} [a2, continues a1]
 //   the other deletes   {a:1, b:1} [b1: tombstone]
 //   merged              {a:2, b:1} [b1: tombstone]
 //
-// The second record knows a1, and has no version that continues it. So a1 was superseded, and a2
-// goes.
+// The second record knows a1, and has no version that continues it. So a1 was superseded, and a2 is
+// dropped. (record.ts explains the notation.)
 //
-// No tick is lost when its version goes. The version that stays has not seen it, so its timer is
-// still due.
+// No tick is lost when its version is dropped. The version that stays has not seen it, so its timer
+// is still due.
 //
 // A stored version may lack its lineage. So a version with code and without a lineage may continue
 // any write, and a record that has one proves nothing. That is why the clients' writes to such
@@ -90,7 +91,10 @@ export function writesOf(version: Version): readonly Dot[] {
   return derivationOf(version)?.writes ?? [version.dot]
 }
 
-/** When a client last wrote what the version has. Unlike `writtenAt`, no tick renews it. */
+/**
+ * The time of the latest client's write that the version is, or continues. Unlike `writtenAt`, no
+ * tick renews it.
+ */
 export function clientTimeOf(version: Version): Millis {
   return (derivationOf(version) ?? version).writtenAt
 }
@@ -185,8 +189,9 @@ export function withoutWrites<V extends Version>(
 }
 
 /**
- * The versions, after the derived ones have yielded to what the other record has superseded. Pass
- * the result through `withoutOrphans`.
+ * Applies to `versions` what the other record has superseded. Derived versions stop continuing the
+ * superseded writes, and those that only repeat a superseded version are dropped (rule 3). Pass the
+ * result through `withoutOrphans`, which applies rules 1 and 2.
  */
 export function yieldTo<V extends Version>(
   versions: readonly V[],
@@ -205,11 +210,12 @@ export function yieldTo<V extends Version>(
 }
 
 /**
- * The concurrent versions of two sides that would cancel each other out, and so have to stay. While
- * the votes on two rivals (seniority.ts) are still coming in, two nodes may each merge them in
- * favour of another. Each merge then seems to have superseded the write that the other continues.
+ * The versions of two records that the rules would drop because of each other. They have to stay.
+ * This happens while the votes on two rivals (seniority.ts) are still coming in: two nodes may
+ * merge the rivals, each in favour of a different one. Each merge then seems to have superseded the
+ * write that the other continues.
  *
- * @param left what is left of both sides after they have yielded
+ * @param left the versions of both records that remain after `yieldTo` and `withoutOrphans`
  */
 export function cancelledOut<V extends Version>(
   ours: readonly V[],
@@ -236,8 +242,9 @@ export function withoutOrphans<V extends Version>(versions: V[]): V[] {
 }
 
 /**
- * Whether `other` is the same object with the same code, and lasts as long. That decides for
- * versions without a history. An instance has the code of its class, whichever version it names.
+ * Whether `other` is the same object with the same code, and lasts as long. This replaces
+ * `areRelated` for versions without a history. An instance has the code of its class, whichever
+ * version it names.
  */
 function looksAlike(
   other: Version,

@@ -59,7 +59,7 @@ function byName(a: Timer, b: Timer): number {
 function merged(earlier: Timer, later: Timer): Timer {
   if (later.every === undefined) return { ...later, due: Math.min(earlier.due, later.due) }
   // After a failed tick, `due` is the time of the retry, and `scheduled` that of the tick. If the
-  // earlier version is further on, that failure is void.
+  // earlier version's schedule is further on, the later one's failure no longer counts.
   const [before, after] = [earlier.scheduled ?? earlier.due, later.scheduled ?? later.due]
   if (before <= after) return later
   const { failures: _, scheduled: __, ...timer } = later

@@ -1,6 +1,6 @@
-// How an owned key (../entries.ts) is stored and sent: as an ordinary record with one version,
-// whose state is the list of entries. So hints, anti-entropy, watches, backups and exports need not
-// know of it.
+// How an owned key (entries.ts) is stored and sent: as an ordinary record with one version, whose
+// state is the list of entries. So hints, anti-entropy, watches, backups and exports need not know
+// of it.
 //
 // Nobody signs a record, so every other field is derived from the entries, and a receiver derives
 // it again. The dot is a hash of the state. Two records that differ therefore look concurrent, and
@@ -55,6 +55,7 @@ export function isOwnedRecord({ siblings }: ObjectRecord): boolean {
 }
 
 /**
+ * The record of an owned key with these entries.
  * @param entries as `latestEntries` orders them
  * @param earlier the `entries` of an earlier call, unchanged. What both lists have is not encoded
  *   again
@@ -72,13 +73,15 @@ export function ownedRecord(
   return ownedRecordOf(key, state, Math.min(entries.at(-1)?.seq ?? 0, LATEST_TIME))
 }
 
+/** A list of entries in encoded form. */
 interface Layout {
   readonly state: EncodedValue
   /** Where each entry begins, and the last one ends, counted from the first. */
   readonly offsets: Uint32Array
 }
 
-// Successive states of a key share most entries, and a put handles each state several times.
+// Caches. Successive states of a key share most entries, and a put handles each state several
+// times.
 const layouts = new WeakMap<readonly SignedEntry[], Layout>()
 const hashes = new WeakMap<EncodedValue, string>()
 const guestBytes = new WeakMap<EncodedValue, number>()

@@ -1,5 +1,6 @@
-// The owner of a single object: an Ed25519 key, whose holder alone may deploy to it
-// (docs/build/objects/guarding.md).
+// The creator's key of a single object: an Ed25519 key, whose holder alone may deploy to the object
+// (docs/build/objects/guarding.md). This file, like the options, calls that holder the "owner". It
+// is unrelated to owned keys (owned.ts), and to `Content.owner`, which is the account that pays.
 //
 // The owner signs each deploy, as for a class. But this proof also goes to the object's
 // coordinator, which may be a stranger. So it is valid for one request only:
@@ -120,7 +121,10 @@ export function latestOwnership(
   return all.sort(byPrecedence).at(-1)
 }
 
-/** The ownership of the object that the version's owner has since created in its place. */
+/**
+ * If the version's owner has since created the object again (predecessors.ts): the ownership of
+ * that new object.
+ */
 export function followingOwnership(
   versions: readonly Version[],
   { born, ownership }: Version
@@ -143,7 +147,8 @@ function byPrecedence(a: Ownership, b: Ownership): number {
 }
 
 /**
- * Whose code the version runs. A concurrent version with the same code may have the later answer.
+ * The ownership that counts for the version's code. A concurrent version with the same code may
+ * have a later one than the version itself.
  */
 export function ownershipAmong(
   versions: readonly Version[],
@@ -156,8 +161,9 @@ export function ownershipAmong(
 }
 
 /**
- * Equal for objects that are in the same hands. No others are merged, or a stranger's state would
- * pass for the owner's.
+ * A text that is equal for versions with the same signer and the same next holder, and empty
+ * without an ownership. Only versions with equal titles are merged. Otherwise a stranger's state
+ * would pass for the owner's.
  */
 export function titleOf(ownership: Title | undefined): string {
   return ownership === undefined ? '' : `${ownership.key} ${holderOf(ownership)}`

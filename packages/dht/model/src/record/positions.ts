@@ -76,13 +76,13 @@ export interface Neighbour {
    */
   readonly machine?: string
   /**
-   * When the two nodes met, this one held no copy, or said `isLate`
-   * (membership/src/overlay/standing.ts).
+   * The neighbour's state when the two nodes met. `empty`: it held no copy. `late`: it said
+   * `isLate` (membership/src/overlay/standing.ts).
    */
   readonly metAs?: 'empty' | 'late' | undefined
   /**
-   * The node has answered datagrams, but was never connected. So it does not know the one that has
-   * asked.
+   * The neighbour has answered lookups by datagram, but was never connected. So it does not know
+   * the node that has asked.
    */
   readonly isOnlySighted?: boolean | undefined
 }

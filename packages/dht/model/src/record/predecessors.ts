@@ -1,8 +1,11 @@
-// An object that its owner creates again names the incarnations (`born`) that it follows. A
-// concurrent write may have kept one of them alive. That version then gets the new object's code
-// (reconcile.ts), and cannot outrank it (seniority.ts).
+// Links an object that is created again to the deleted or expired objects that had its key. Each
+// creation begins an incarnation, whose id is `born`. If the put is signed with the creator's key
+// (ownership.ts), the new object names the incarnations that it follows.
 //
-// Only the holders of an object know its incarnation, so a stranger cannot claim to follow it.
+// That matters if a concurrent write has kept one of those alive. The old version then gets the new
+// object's code (reconcile.ts), and cannot outrank the new object (seniority.ts).
+//
+// Only the nodes that hold an object know its incarnation, so a stranger cannot claim to follow it.
 import { INCARNATION_DIGITS } from '../settings/limits.ts'
 import { hex, list, struct } from '../wire/codecs.ts'
 

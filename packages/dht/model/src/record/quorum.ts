@@ -47,8 +47,8 @@ export function changedQuorum(
 }
 
 /**
- * What a program demands by naming some of the numbers. N brings its default R and W. Any other
- * missing number is as low as it can be.
+ * The quorum that a program demands by naming only some of the numbers. If it names N, a missing R
+ * or W gets its default. Any other missing number is as low as it can be.
  */
 export function namedQuorum({ n, r, w }: { [Name in keyof Quorum]?: number | undefined }): Quorum {
   const lowest = { n: Math.max(r ?? 1, w ?? 1), r: 1, w: 1 }

@@ -1,6 +1,7 @@
-// Receipts of retries. A retry may overtake its first attempt, which may then reach a coordinator
-// that has not heard of the retry. So the write of a retry leaves a receipt in the record, and an
-// attempt that finds its own receipt there is not carried out.
+// Receipts in the record of an always-writable object, which keep a retried request from taking
+// effect twice. A retry may overtake its first attempt, which may then reach a coordinator that has
+// not heard of the retry. So the write of a retry leaves a receipt in the record, and an attempt
+// that finds its own receipt there is not carried out.
 //
 // A receipt is an entry of the version vector (version.ts) under one of a few reserved actors,
 // which write no versions. It is therefore stored, copied, merged and pruned like any entry, and it

@@ -1,5 +1,7 @@
-// The rules for concurrent versions of an object (docs/build/objects/concurrent.md). Each part
-// merges by itself, and a side that has changed it beats a side that has not (history.ts).
+// The rules for concurrent versions of an object (docs/build/objects/concurrent.md). Each part of
+// the object merges separately. A side, which is one of the concurrent versions, beats another in a
+// part if only it has changed that part. history.ts tells which have, and also defines relatives
+// and families.
 //
 //   part       one side has changed it     both have
 //   ─────────  ──────────────────────────  ────────────────────────────────────────────────
@@ -9,8 +11,8 @@
 //   quorum     the other side takes it     that of the last version
 //   a timer    the other side takes it     `mergeTimers`
 //
-// The run of a timer goes where its state goes, so a one-shot timer runs again for a write that it
-// has not seen. onMerge has the last word on timers and the lifetime
+// A run of a timer counts only for the state that it ran on. So a one-shot timer runs again for a
+// concurrent write that it has not seen. onMerge has the last word on timers and the lifetime
 // (packages/dht/objects/src/events/merge.ts).
 //
 // A deploy outlasts its version: one that was deleted or has expired still passes on its code. An
@@ -62,8 +64,8 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 // ── settings ──
 
 /**
- * The versions, each with the settings that its relatives have changed. Other code needs an upgrade
- * instead: see `successorsAmong`.
+ * The versions, each with the settings that its relatives have changed. Different code cannot be
+ * shared like that, and needs an upgrade: see `successorsAmong`.
  */
 export function shareSettings(versions: Versions): Versions {
   const withCode = changeFamilies(versions, familiesOf, shareCode)
@@ -101,8 +103,8 @@ function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions 
 }
 
 /**
- * The sides that have changed the state, if there are several. One's shorter lifetime must not end
- * another's write.
+ * The sides that have changed the state, if there are several. Their lifetimes all count, because a
+ * shorter lifetime on one side must not end the write of another.
  */
 function writersAmong(versions: Versions): Versions {
   const isBehind = (version: Sibling): boolean =>
@@ -129,6 +131,7 @@ function withQuorumOf({ quorum: _, ...version }: Sibling, donors: Versions): Sib
 
 // ── timers ──
 
+/** Gives each version of a family the timers that its relatives have set or cleared since. */
 function shareTimers(family: Versions): Versions {
   const settings = timerNamesIn(family).map((name) => timerAmong(family, name))
   return family.map((version) => {
@@ -148,13 +151,14 @@ interface MergedTimer {
   /** The versions whose timer no client has set or cleared since. */
   readonly current: Versions
   /**
-   * Those of them whose timer no tick or upgrade has advanced since, apart from ticks that have to
-   * run again.
+   * Those of `current` whose timer no tick or upgrade has advanced since, apart from ticks that
+   * have to run again.
    */
   readonly furthest: Versions
   readonly timer: Timer | undefined
 }
 
+/** Merges the timer with this name. The result's `timer` is undefined if it has ended. */
 function timerAmong(versions: Versions, name: string): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
   const hasSkipped = (version: Sibling, other: Sibling): boolean =>
@@ -180,8 +184,8 @@ function timerAmong(versions: Versions, name: string): MergedTimer {
 }
 
 /**
- * Whether a one-shot timer has run on the version without a write of `other`, where it is still to
- * run.
+ * Whether a one-shot timer has run on `version` without seeing a write of `other`, while it still
+ * waits to run on `other`.
  */
 function hasRunWithout(version: Sibling, other: Sibling, name: string): boolean {
   const [waiting, history] = [timerNamed(other, name), historyOf(version)]
@@ -217,7 +221,10 @@ function withTimers({ timers: _, ...version }: Sibling, timers: readonly Timer[]
 
 // ── code ──
 
-/** A deploy of the same source, such as a transfer, needs no upgrade. */
+/**
+ * Passes a deploy on to the relatives that have the same source, which need no upgrade. A transfer
+ * to another key is such a deploy.
+ */
 function shareCode(family: Versions): Versions {
   const current = currentIn(family, ({ code }) => code)
   return family.map((version) => {
@@ -261,6 +268,10 @@ export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Siblin
 
 const NO_SUCCESSORS: ReadonlyMap<Sibling, Sibling> = new Map()
 
+/**
+ * The version with the latest signed deploy (ownership.ts) of this object, or of one that was
+ * created in its place. Undefined if `version` is not among the `owned`.
+ */
 function lastDeployOfOwner(owned: Versions, version: Sibling): Sibling | undefined {
   const own = owned.includes(version) ? latestOwnership(owned, version) : undefined
   if (own === undefined) return undefined
@@ -350,8 +361,8 @@ export function groupByState(versions: Versions): StateGroup[] {
 }
 
 /**
- * Whether one version has room for the timers of all. Their number is limited as that of a family
- * is.
+ * Whether one version has room for the timers of all. If there are timers, at most SIBLINGS
+ * versions are combined, as in a family.
  */
 function fitInOne(versions: Versions): boolean {
   const { length } = timerNamesIn(versions)
@@ -359,8 +370,8 @@ function fitInOne(versions: Versions): boolean {
 }
 
 /**
- * The one version that several with the same code become. It has the dot of the host until it is
- * stored.
+ * Combines a group of versions with the same code into one version. It has the dot of the host
+ * until it is stored.
  *
  * @param merged the result of onMerge, if the state is not the host's
  */

@@ -99,7 +99,8 @@ export interface Content extends Extensible {
    */
   readonly born: string
   /**
-   * The node whose client put the version. Disk space and the cost of handlers are charged to it.
+   * The account that disk space and the cost of handlers are charged to: the node whose client put
+   * the version, or for an owned key its owner.
    */
   readonly owner?: string
   /**
@@ -115,8 +116,8 @@ export interface Content extends Extensible {
    */
   readonly lineage?: Lineage
   /**
-   * The key that the code belongs to. It counts only once it has been verified
-   * (packages/dht/objects/src/access/owners.ts).
+   * The creator's public key, with its signature of the code (ownership.ts). It counts only once it
+   * has been verified (packages/dht/objects/src/access/owners.ts).
    */
   readonly ownership?: Ownership
   /**
@@ -144,8 +145,8 @@ export interface Content extends Extensible {
    */
   readonly requests?: string
   /**
-   * A plain value that was written without a context or a condition. Among those, the latest is the
-   * value.
+   * A plain value that was written without a context or a condition. If all versions are such, they
+   * do not conflict, and readers get the latest.
    */
   readonly isBlind?: true
 }
@@ -373,7 +374,7 @@ function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
   return createdAt === undefined ? { ...version, history } : { ...version, history, createdAt }
 }
 
-/** Tells the fields that merge by themselves which write has changed them (../crdt/stored.ts). */
+/** Writes the new version's dot into the bookkeeping of its `crdt` fields (../crdt/stored.ts). */
 function withSeal(version: Sibling, others: readonly Sibling[]): Sibling {
   if (!hasCrdtFields(version)) return version
   const { actor, counter } = version.dot

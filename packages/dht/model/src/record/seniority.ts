@@ -1,5 +1,6 @@
 // Decides which object a key belongs to, if several were created under it without knowing of each
-// other. Each has its own incarnation id (`born`).
+// other. Such objects are rivals, and each has its own incarnation id (`born`). In a vote, the
+// "senior" is the one that the voter held first, and the "junior" the one that arrived later.
 //
 // On an open network, a replica that holds an object with code, and then receives another
 // incarnation, votes for the one that it held. Of two incarnations, the one with fewer votes is
@@ -27,7 +28,7 @@ interface Version {
   readonly expiresAt?: number
 }
 
-/** The parts of a record that decide. */
+/** The parts of a record that this file reads. */
 interface Contest {
   readonly context: VersionVector
   readonly siblings: readonly Version[]
@@ -43,8 +44,8 @@ interface Tally {
 const NOBODY: ReadonlySet<string> = new Set()
 
 /**
- * Counting takes a hash for each pair of incarnations, and a request needs the result several
- * times.
+ * Cache of the tallies. Counting takes a hash for each pair of incarnations, and a request needs
+ * the result several times.
  */
 const counted = new WeakMap<Contest, readonly Tally[]>()
 
@@ -140,7 +141,8 @@ export function withVotes<Record extends Contest>(
     ({ code, expiresAt = Number.POSITIVE_INFINITY }) => code !== undefined && expiresAt > now
   )
   const seniors = incarnationsOf(active)
-  // If one is gone, the new incarnation may be its heir.
+  // The replica does not vote if an object that it held is gone or has lost. The new incarnation
+  // may be its rightful successor.
   if (!seniors.isSubsetOf(undefeated(merged, n))) return merged
   let { context } = merged
   for (const junior of incarnationsOf(merged.siblings).difference(incarnationsOf(held.siblings)))

@@ -1,6 +1,10 @@
 // A record's versions as readers and events see them, after the rules of reconcile.ts. The record
 // itself keeps every concurrent version as it was written, because a later write may know only some
 // of them. If `merge` removed the others, its result would depend on the order of merging.
+//
+// Terms from other files: a remnant is a version that only a timer's change keeps alive
+// (lineage.ts), and a rival is another object under the same key, which may be outranked
+// (seniority.ts).
 
 import { areRelated } from './history.ts'
 import { clientTimeOf, isRemnant } from './lineage.ts'
@@ -20,7 +24,7 @@ import { sameTimers } from './timer.ts'
 import { awaiting, failedUpgradeOf } from './upgrade-failure.ts'
 import { type Dot, sameDot } from './version.ts'
 
-/** A request needs the result several times. */
+/** Cache of `reconciledSiblings`, because a request needs the result several times. */
 const reconciled = new WeakMap<readonly Sibling[], readonly Sibling[]>()
 
 /** All versions of the record, each with the settings that count for it. */
@@ -67,7 +71,7 @@ export function areAllBlind(versions: readonly Sibling[]): boolean {
   return versions.every(({ isBlind, code }) => isBlind && code === undefined)
 }
 
-/** The other versions. A live one may still need their code. */
+/** The versions that are deleted or have expired at `now`. A live one may still need their code. */
 export function endedSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   return reconciledSiblings(record).filter((version) => !isLive(version, now))
 }
@@ -77,15 +81,15 @@ function isLive({ kind, expiresAt }: Sibling, now: number): boolean {
 }
 
 /**
- * The versions that answer a get: the live ones without replaced code, and with one for all that
- * count as one.
+ * The versions that answer a get: the live ones whose code no deploy has replaced, after
+ * `distinctSiblings`.
  */
 export function visibleSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   if (record.siblings.length < 2) return liveSiblings(record, now)
   return distinctSiblings(dividedAt(record, now).current)
 }
 
-/** Those of them that belong to the key's object, and not to a rival. */
+/** The visible versions that belong to the key's object, and not to a rival. */
 export function activeSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   return visibleSiblings(withoutOutranked(record), now)
 }
@@ -156,7 +160,10 @@ export function endOfLife(record: ObjectRecord): number | undefined {
   return latest
 }
 
-/** The siblings, with one for all that count as one. */
+/**
+ * The siblings, with each group that needs no onMerge combined into one version: those that are
+ * equal, or of which one continues the state of the others (`groupByState`).
+ */
 export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling[] {
   return siblings.length < 2 ? siblings : groupByState(siblings).map((group) => combine(group))
 }
@@ -170,8 +177,8 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
 
 /**
  * The groups of versions that the object's onMerge may merge, each with at least two versions. Only
- * versions with the same code and owner are in one group: with different code, it is not clear
- * whose onMerge should run.
+ * versions with the same code and creator's key are in one group: with different code, it is not
+ * clear whose onMerge should run.
  */
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []
@@ -185,8 +192,8 @@ export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Si
 
 /**
  * Whether the record has versions at `now` that should be upgraded, or stored as one. Equal
- * versions need not be. So if two coordinators merge the same versions, their equal results are not
- * merged again.
+ * versions may stay apart. So if two coordinators merge the same versions, their equal results are
+ * not merged again.
  */
 export function needsMerge(record: ObjectRecord, now: number): boolean {
   if (record.siblings.length < 2) return false

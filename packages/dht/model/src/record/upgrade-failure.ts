@@ -46,8 +46,8 @@ export function failedUpgradeOf(version: Version): UpgradeFailure | undefined {
 }
 
 /**
- * The version, naming the code that has replaced its own. It then needs no history to be recognised
- * as replaced.
+ * For an export: the version with a note that it awaits its upgrade to the code of the second
+ * version. It then needs no history to be recognised as replaced.
  */
 export function awaiting<V extends Version>(version: V, { code }: Version): V {
   if (version.code === undefined || code === undefined || awaitedCodeOf(version) === code.hash)

@@ -11,6 +11,7 @@ import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import type { Attempt, Caller, ClaimableRequest, ClientRequest } from './request.ts'
 import { type ClientResponse, isConflict, type Reply } from './response.ts'
 
+/** Whether the request could change an object. A get can, through its onGet. */
 export function mayTakeEffect(request: ClientRequest): boolean {
   if (request.op === 'get') return !(request.watching || request.source)
   return (
@@ -63,7 +64,7 @@ export function fingerprintOf(caller: Caller, attempt: Attempt): number {
  * hash, so it is computed from the old encoding, which all releases of Halley write.
  */
 export function digestOfRequest(given: ClientRequest, attempt: Attempt): string {
-  // An owner signs each attempt again.
+  // The creator's signature (`claim`) is left out, because each attempt is signed again.
   const request = 'claim' in given ? withoutClaim(given) : given
   const hasLifetime = request.op === 'put' && request.expiresAt !== undefined
   const normalized = hasLifetime
@@ -104,8 +105,9 @@ export function idReused({ request }: Caller): ClientResponse {
 }
 
 /**
- * Whether the object's handler returned nothing, to a client that can be answered later. One
- * sibling's reply would hide a conflict.
+ * Whether the client has to wait for a later reply: it can be answered later, and the object's
+ * handler has returned nothing. False if the versions conflict, because the later reply of one
+ * would hide that.
  */
 export function awaitsLateReply(response: ClientResponse): boolean {
   if (!response.ok || response.op !== 'get') return false

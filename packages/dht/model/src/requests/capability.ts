@@ -1,11 +1,11 @@
-// With a capability an object can answer a client later, once: `<32 hex digits>.<the id of the
-// client's node>`. That node has a table of its capabilities, with the client and the object that
-// may use each. So a capability needs no signature: it is useless without the table, and nobody can
-// guess it.
+// A capability is a token with which an object can answer a client later, once (`comet.reply`). It
+// has the form `<32 hex digits>.<the id of the client's node>`. That node has a table of its
+// capabilities, with the client and the object that may use each. So a capability needs no
+// signature: it is useless without the table, and nobody can guess it. The digits are one of:
 //
-//   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80
-//                                     random bits
-//   128 random bits                   without a deadline
+//   with a deadline   `da7e` · until when the client waits, in seconds since 1970 (8 digits) · 80
+//                     random bits
+//   without one       128 random bits
 //
 // The deadline lets an object forget clients that have stopped waiting. The sandbox's
 // `comet.isWaiting` reads the same format.

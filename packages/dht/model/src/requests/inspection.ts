@@ -1,4 +1,5 @@
-// What an inspection leaves out: what its caller may not see, and what it would list twice.
+// Filters for the response to `inspect`. They remove what the caller may not see, and versions that
+// would be listed twice.
 
 import { sameContent } from '../record/reconcile.ts'
 import type { Sibling } from '../record/record.ts'
@@ -22,8 +23,8 @@ export function withoutFailureMessages<Version extends Failures>(version: Versio
 }
 
 /**
- * The version with numbers for the names of its timers, which a handler may have made of a state
- * that `onGet` hides.
+ * The version with numbers in place of the names of its timers. A handler may have derived those
+ * names from a state that `onGet` hides.
  */
 export function withoutTimerNames(version: VersionSummary): VersionSummary {
   const { timers, timerFailures } = version

@@ -1,8 +1,7 @@
 // What an ordered object sends: messages to other objects, and webhooks to the operator's
 // destinations (docs/build/outbox.md). Each is called a send, and so is the request of a workflow
-// (http.ts).
-// The objects core collects them from handlers, and packages/ordered/order/src/outbox stores and
-// delivers them.
+// (http.ts). The objects core collects them from handlers, and packages/ordered/order/src/outbox
+// stores and delivers them.
 import type { Millis } from '@halley/basics'
 import { type EncodedValue, encodeValue } from '../values/value.ts'
 

@@ -2,6 +2,7 @@
 // objects core and the sandbox. Their rules are in packages/ordered/class-model.
 import type { EncodedValue, Value } from '../values/value.ts'
 
+/** The table of attachments (../record/attachments.ts) that holds an object's rows. */
 export const ROWS_TABLE = 'r'
 
 export type Row<T = Value> = {

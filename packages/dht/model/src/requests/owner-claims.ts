@@ -1,5 +1,6 @@
-// What a request says about owners (record/ownership.ts): the owner's claim, and the owner that a
-// reader demands.
+// Reads what a request says about the creator's key of a single object, which the options call its
+// owner (../record/ownership.ts). A request may have a `claim`, the signature with which that key's
+// holder acts, and `ownedBy`, the key that the client expects the object to belong to.
 
 import { ModelError } from '../errors.ts'
 import { isPublicKey, isWeakKey } from '../record/entries.ts'

@@ -29,8 +29,8 @@ export interface ReadScope {
    */
   readonly replaces?: true
   /**
-   * The object is soft state. R and W shrink to the number of nodes that are up, unless this node
-   * is cut off from all its peers.
+   * The object is soft state, as the buckets of topics are. R and W shrink to the number of nodes
+   * that are up, unless this node is cut off from all its peers.
    */
   readonly isSoft?: true
   /** Ask only R of the homes, as long as their answers are equal. */
@@ -103,7 +103,9 @@ export interface Commit {
    * may be written late.
    */
   readonly byGet?: true
-  /** The visitor whose call made the change. It is charged for the storage (shares.ts). */
+  /**
+   * The visitor whose call made the change. It is charged for the storage (../settings/shares.ts).
+   */
   readonly visitor?: string
   /**
    * The state that an upgrade has left for the rest of the event. A unique index takes its keys

@@ -71,8 +71,8 @@ export interface Caller extends Extensible {
   /** The call comes from a connection of the instance's room, or makes one join or leave. */
   readonly connection?: ConnectionTerms
   /**
-   * The mark with which an earlier coordinator has declined the request
-   * (packages/dht/request-path/src/request/declining.ts).
+   * An earlier coordinator has declined the request. The text is a digest of its limits, or empty
+   * if the problem lay with that node (packages/dht/request-path/src/request/declining.ts).
    */
   readonly declined?: string
   /** An earlier coordinator has fallen silent, and may still make the write. */
@@ -189,8 +189,8 @@ export interface PutRequest extends Extensible {
 export type PutMode = 'set' | 'deploy' | 'rehearse'
 
 /**
- * Whether the put replaces a plain value that its client has not seen. With a context, even an
- * empty one, it would add a sibling.
+ * Whether the put replaces a plain value that its client has not seen. A put with a context, even
+ * an empty one, adds a sibling to such a value instead.
  */
 export function replacesUnseen({ over, context }: PutRequest): boolean {
   return over === 'set' || (over === undefined && context === undefined)
@@ -216,8 +216,8 @@ export interface GetRequest extends Extensible {
   /** The get is for a watcher. Its onGet runs, and fails if it changes anything. */
   readonly watching?: true
   /**
-   * A method or a query function reads this instance (reads.ts). The request is also `watching`,
-   * and its caller names the reader.
+   * A method or a query function reads this instance (dht/objects/src/ordered/reads.ts). The
+   * request is also `watching`, and its caller names the reader.
    */
   readonly read?: true
   /**

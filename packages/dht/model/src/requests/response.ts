@@ -43,7 +43,7 @@ export interface Reply {
   readonly isPartial?: true
 }
 
-/** Whether the replies have no one value. Otherwise it is that of the last. */
+/** Whether the replies conflict. If they do not, the last one is the object's value. */
 export function isConflict(replies: readonly Reply[]): boolean {
   return replies.some(
     ({ yields, isPartial }, at) => isPartial || (!yields && at < replies.length - 1)
@@ -105,7 +105,10 @@ interface SuccessResponse {
   readonly usage: Usage
 }
 
-/** A method that a method or a query function awaits of another instance (reads.ts). */
+/**
+ * A method that a method or a query function awaits of another instance
+ * (dht/objects/src/ordered/reads.ts).
+ */
 export interface InstanceRead {
   /** `CLASS/ID` */
   readonly key: Key

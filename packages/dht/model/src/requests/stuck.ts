@@ -59,8 +59,8 @@ export const STUCK: Codec<readonly Stuck[]> = list(
 )
 
 /**
- * Why nothing will merge the record's versions. Undefined if there is only one, or if a merge is
- * due.
+ * A code of ADVICE that says why nothing will merge the record's versions. Undefined if there is
+ * only one, or if a merge is due.
  */
 export function whySiblingsStay(record: ObjectRecord, now: Millis): string | undefined {
   if (record.siblings.length < 2 || needsMerge(record, now)) return undefined

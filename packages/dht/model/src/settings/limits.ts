@@ -146,8 +146,8 @@ export const NODE_ID_CHARACTERS = 128
 export const CALL_DEPTH = 8
 
 /**
- * Longest capability (the token for a later reply, see request.ts), in characters: the id of a
- * node, and 128 bits.
+ * Longest capability (the token for a later reply, see ../requests/capability.ts), in characters:
+ * the id of a node, and 128 bits.
  */
 export const CAPABILITY_CHARACTERS = NODE_ID_CHARACTERS + 32
 

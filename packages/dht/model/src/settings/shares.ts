@@ -83,8 +83,8 @@ export interface StorageUse {
 const VISITORS = 16_384
 
 /**
- * The net bytes that each visitor has added since the node started. As in a Quota, they may reach
- * four times what is still free.
+ * Keeps one visitor from filling the storage. It counts the net bytes that each has added since the
+ * node started. As in a Quota, those may reach four times what is still free.
  */
 export class StorageShares {
   readonly #added = new LruMap<Visitor, number>(VISITORS)

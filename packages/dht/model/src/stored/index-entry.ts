@@ -7,7 +7,7 @@
 //                  epoch (4 bytes)
 //                  when the last version was deleted or expires, in seconds (4 bytes), or 0
 //                  1 if versions wait for the object's onMerge, 2 if nothing merges them (1 byte)
-//                  for each owner: its hash (8 bytes), and the bytes it holds (4 bytes)
+//                  for each account (owner-bytes.ts): its hash (8 bytes), and its bytes (4 bytes)
 //                  `shrinkAt` (8 bytes) and 0 (4 bytes), unless it equals the time of the deletion
 //                  or expiry
 //
@@ -48,7 +48,7 @@ export interface IndexMark {
   readonly apart?: true
   /** The copy has concurrent versions that nothing merges. */
   readonly unmerged?: true
-  /** How much disk space the copy takes, for each owner. */
+  /** How much disk space the copy takes, for each account that is charged (owner-bytes.ts). */
   readonly held: readonly OwnerBytes[]
 }
 
@@ -138,6 +138,10 @@ export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry |
   }
 }
 
+/**
+ * Reads the 12-byte slots at the end of a value. One with 0 bytes holds `shrinkAt` in place of an
+ * account.
+ */
 function readSlots(mark: DataView): Pick<IndexMark, 'held' | 'shrinkAt'> {
   const held: OwnerBytes[] = []
   for (let at = VALUE_BYTES; at < mark.byteLength; at += PER_OWNER_BYTES) {

@@ -44,8 +44,9 @@ export function unpackLocal(
 }
 
 /**
- * The ticks that have run, if they belong to one of these incarnations. Rivals share theirs, so
- * those stay with whichever rival remains.
+ * The ticks that have run, if they belong to one of these incarnations. Rivals, which are several
+ * objects under one key (../record/seniority.ts), share their ticks. So the ticks also count if one
+ * of the incarnations is in the table of rivals.
  */
 export function unpackTicks(incarnations: readonly string[], packed: Uint8Array | null): Ticks {
   if (packed === null) return NO_TICKS

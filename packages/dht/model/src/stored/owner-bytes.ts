@@ -1,8 +1,11 @@
-// Storage accounting: how much disk space a copy takes, and who is charged for it. Each version is
-// charged to its owner, the node through which it was put. Replica-local state is charged to the
-// owner of the latest version. An owner is written as a short hash (its mark) instead of a name, so
-// that the entries of the index stay small. The guests of all of a user's owned keys count as
-// another owner, so that they cannot use up that user's storage.
+// Storage accounting: how much disk space a copy takes, and which account is charged for it. The
+// code calls an account an "owner". It is the node through which a version was put, or the owner of
+// an owned key. Replica-local state is charged to the account of the latest version. The guests of
+// all of a user's owned keys have a separate account, so that they cannot use up that user's
+// storage.
+//
+// An account is written as a short hash (its mark) instead of its name, so that the entries of the
+// index (index-entry.ts) stay small.
 import { memoize } from '@halley/basics'
 import { siblingBytes } from '../record/capacity.ts'
 import { bytesOfGuests } from '../record/owned.ts'
@@ -29,8 +32,8 @@ export function ownerMark(owner: string | undefined): OwnerMark {
 }
 
 /**
- * A write asks several times for the marks of the old and the new owner, which are usually among a
- * few nodes.
+ * Cached, because a write asks several times for the marks of the old and the new owner, which are
+ * usually among a few nodes.
  */
 const markOf = memoize(256, (owner: string): OwnerMark => {
   const { high, low } = hashBits(owner)

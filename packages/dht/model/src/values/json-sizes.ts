@@ -4,13 +4,19 @@ import { ModelError } from '../errors.ts'
 import { PLAIN_VALUE_BYTES } from '../settings/limits.ts'
 import { outlineOf, partsOf } from './json-outline.ts'
 
-/** The rows of one request may be as large as a value, and each of the 1,000 has a wrapper. */
+/**
+ * The most JSON values in the text of one value, or in the rows of one request. Each takes at least
+ * a byte when it is encoded. The rest is for the wrappers around up to 1,000 rows.
+ */
 const VALUE_ITEMS = PLAIN_VALUE_BYTES + 8_000
 
 /** JSON values outside states and rows, such as timers, in one line or batch of an export. */
 const OTHER_ITEMS = 262_144
 
-/** A content with no more values takes about as much memory as the note of where it is. */
+/**
+ * A content with at most this many values is not listed as large. Parsing it takes about as much
+ * memory as its ImportContent would.
+ */
 const FEW_ITEMS = 4
 
 /** The start of a form such as `$bytes` (json-format.ts), with the type that follows `$object`. */
@@ -34,8 +40,8 @@ function wrappersIn(text: string): number {
   let wrappers = 0
   for (const [, type] of text.matchAll(FORM)) {
     if (type === undefined) wrappers += 1
-    // The pairs of a Map take no byte either, but fewer than 60 keys are too short to make up for
-    // that.
+    // The array around each pair of a Map takes no byte either. A key of two or more bytes makes up
+    // for that, and a Map has fewer than 60 keys of one byte.
     else wrappers += type === 'Map' ? 64 : 3
   }
   return wrappers
@@ -64,7 +70,8 @@ export function checkImportText(text: string): ImportContent[] {
   let used = values
   for (const content of contentsOf(text, 0, [], ['objects', 'versions'])) {
     checkValueText(text.slice(content.start, content.end), `"${content.path.at(-1)}"`)
-    // The property itself is left to the other limit, which thus bounds their number.
+    // The property itself still counts towards OTHER_ITEMS, which thus bounds the number of
+    // contents.
     used -= content.values - 1
     if (content.values > FEW_ITEMS) large.push(content)
   }

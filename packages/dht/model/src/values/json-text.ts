@@ -70,7 +70,8 @@ function isInNumber(code: number): boolean {
 const COUNTED_DEPTH = 100
 
 /**
- * How many properties the parsed JSON has, at all levels. NaN if `checkNames` has to look at them.
+ * How many properties the parsed JSON has, at all levels. NaN, which equals no count, if
+ * `checkNames` has to run in any case.
  */
 function namesIn(json: unknown, depth: number): number {
   if (typeof json !== 'object' || json === null) return 0

@@ -1,6 +1,6 @@
-// Values, and how they are encoded. The state of an object, a payload, a reply and a passive object
-// are values. They have the types of JSON, and also bytes, big integers, dates, maps and sets. The
-// encoded form is CBOR (RFC 8949), with these registered tags:
+// Values, and how they are encoded. The state of an object, a payload, a reply and an object
+// without code are values. They have the types of JSON, and also bytes, big integers, dates, maps
+// and sets. The encoded form is CBOR (RFC 8949), with these registered tags:
 //
 //   1      a Date, as seconds since 1970, with a fraction if it has milliseconds
 //   2, 3   each bigint, so that 5n remains a bigint
@@ -112,11 +112,13 @@ export function timeOfDate(value: unknown): number | undefined {
   return value instanceof Date ? value.getTime() : undefined
 }
 
+/** Throws the error that says where an invalid value is invalid. */
 function refuse(value: unknown, what: string): never {
   check(value, what, 0)
   throw invalid(what, 'has changed while it was being encoded')
 }
 
+/** The general decoder, for the bytes that `decodeFast` does not read. */
 function decodeAny(build: CollectionBuilder, bytes: EncodedValue, what: string): Value {
   let value: unknown
   try {

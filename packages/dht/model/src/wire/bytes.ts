@@ -1,5 +1,6 @@
-// Copies and searches short runs of bytes. Native code needs a buffer of its own for each array and
-// a view for each part, which take longer to make and to collect than a loop takes to run.
+// Copies and searches short runs of bytes. For those, a loop is faster than native code, which
+// needs a buffer for each array and a view for each part. These take longer to allocate and collect
+// than the loop takes to run.
 
 /**
  * V8 keeps arrays of up to this many bytes in its own heap, until native code or a view asks for

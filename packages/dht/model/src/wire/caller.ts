@@ -1,6 +1,6 @@
-// Wire encoding of the caller of a request (request.ts). The comment above each write function
-// lists the fields in order. Optional fields are preceded by a byte of flags, with a bit for each.
-// The caller's byte is full, so its new fields are tagged ones.
+// Wire encoding of the caller of a request (../requests/request.ts). The comment above each write
+// function lists the fields in order. Optional fields are preceded by a byte of flags, with a bit
+// for each. The caller's byte is full, so its new fields are tagged ones.
 
 import type { Mutable } from '@halley/basics'
 import { LOGIN } from '../requests/login.ts'

@@ -1,7 +1,9 @@
-// The form of a request's caller that the previous release sends to a peer whose level it does not
-// know yet. A login is an empty proof followed by the login, and the retry of a numbered request
-// (../sessions.ts) has 10^14 ms added to its elapsed time. The client in a page that was deployed
-// long ago adds that, too.
+// Reads two old forms in the caller of a request. The previous release sends them to a peer whose
+// protocol level it does not know yet:
+//
+// - A login is written as an empty proof, followed by the login.
+// - The retry of a numbered request (../requests/sessions.ts) has 10^14 ms added to its elapsed
+//   time. The client in a page that was deployed long ago adds that, too.
 
 import type { Millis } from '@halley/basics'
 import { LOGIN, type Login } from '../requests/login.ts'
@@ -18,7 +20,7 @@ export function readProofOrLegacyLogin(
 
 const RETRY_MS = 1e14
 
-/** @param id of the request */
+/** The elapsed time without the added 10^14 ms. @param id of the request */
 export function fromLegacyElapsed(id: string, elapsedMs: Millis): Millis {
   const isRaised = elapsedMs > RETRY_MS && elapsedMs < 2 * RETRY_MS && parseNumbered(id)
   return isRaised ? elapsedMs - RETRY_MS : elapsedMs

@@ -30,8 +30,8 @@ import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 
 /**
- * A request, and how it is routed (`via`, see ../message.ts), which is encoded in the flags of a
- * get.
+ * A request, and how it is routed (`via`, see ../peers/message.ts), which is encoded in the flags
+ * of a get.
  */
 export type RequestWithWay = Pick<Message & { type: 'request' }, 'request' | 'via'>
 

@@ -1,6 +1,6 @@
 // Declares the fields of the messages that are off the path of gets and puts: gossip, anti-entropy,
-// leases, watching and the catalog. ../message.ts says what they mean. The frequent messages are
-// written by hand (message.ts), which is faster.
+// leases, watching and the catalog. ../peers/message.ts says what they mean. The frequent messages
+// are written by hand (message.ts), which is faster.
 
 import type { Message } from '../peers/message.ts'
 import { CONTENT_DIGEST_BYTES } from '../record/digests.ts'

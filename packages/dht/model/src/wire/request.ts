@@ -107,8 +107,8 @@ export function readRequest(from: Reader): RequestWithCaller {
     request = (first & HAS_FIELDS ? undefined : fromLegacyPut(request)) ?? checkedPut(request)
   const { caller, hasMore } = readCaller(from)
   if (first & HAS_CALLER_FIELDS) CALLER_FIELDS.read(from, caller)
-  // A read of another instance (../reads.ts) has no flag. It is a watcher's get whose caller is an
-  // object, which no client can claim to be.
+  // A read of another instance (dht/objects/src/ordered/reads.ts) has no flag. It is a watcher's
+  // get whose caller is an object, which no client can claim to be.
   if (request.op === 'get' && request.watching && caller.object !== undefined)
     request = { ...request, read: true }
   const found = via === undefined ? { request, caller } : { request, via, caller }

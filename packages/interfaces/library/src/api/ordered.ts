@@ -62,8 +62,8 @@ export interface OrderedParts {
   /** Checks an entry of an import against the classes. Default: it is stored as it is. */
   readonly admit?: Arrivals['admit']
   /**
-   * For raising the revisions before an import (backups/revisions.ts). If absent, an import leaves
-   * the revisions as they are.
+   * For raising the revisions before an import (node/backups/src/revisions.ts). If absent, an
+   * import leaves the revisions as they are.
    */
   readonly raising?: { readonly wall: () => number }
   /**

@@ -45,8 +45,8 @@ export type Input =
   /** Inputs that came together, in order. They share messages, jobs of the sandbox and writes. */
   | { readonly type: 'batch'; readonly inputs: readonly Input[] }
   /**
-   * A client waits for a state of an object that it has not seen (watchers.ts). Answered by
-   * `client.changed`.
+   * A client waits for a state of an object that it has not seen
+   * (dht/request-path/src/watchers.ts). Answered by `client.changed`.
    */
   | {
       readonly type: 'client.watch'
@@ -146,8 +146,8 @@ export type Input =
   /** Answers `storage.store`: nothing of the write is on the disk. */
   | { readonly type: 'storage.unwritten'; readonly id: number; readonly failure: Failure }
   /**
-   * A stall of the disk or the sandbox (stalls.ts) has begun or ended. What is in flight there is
-   * still to be answered.
+   * A stall of the disk or the sandbox (dht/request-path/src/stalls.ts) has begun or ended. What is
+   * in flight there is still to be answered.
    */
   | { readonly type: 'node.symptom'; readonly symptom: Symptom; readonly isPresent: boolean }
   /** A hint (a copy kept for a home that was down) that was stored before this start. */

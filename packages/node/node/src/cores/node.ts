@@ -112,7 +112,8 @@ export interface NodeInit
   /** The seed of the handlers' randomness. It is new at each start, and known to no other node. */
   readonly secret: string
   /**
-   * The highest epoch that the disk knows of (see model/record/version.ts); 0 for an empty disk.
+   * The highest epoch that the disk knows of (see dht/model/src/record/version.ts); 0 for an empty
+   * disk.
    */
   readonly epoch?: number
   /** The stored versions of the other members. */
