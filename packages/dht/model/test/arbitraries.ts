@@ -1,4 +1,4 @@
-// What the random tests draw from: values, contents of versions, and histories in which three
+// Generators for the random tests: values, contents of versions, and histories in which three
 // replicas write and merge. Each history is played twice: on records, and on plain sets of all
 // events.
 import * as fc from 'fast-check'
@@ -74,7 +74,7 @@ interface Step {
   /** Write, forget (an edit without a new version), or hear of all that another knows. */
   readonly does: 'write' | 'forget' | 'hear'
   readonly from: number
-  /** Which of the siblings the write supersedes, bit by bit. */
+  /** The siblings that the write supersedes, as a bit mask. */
   readonly over: number
   readonly content: number
 }

@@ -1,3 +1,6 @@
+// Tests the sorted map of an ordered object's rows and other attachments: reading it with unstored
+// changes on top, and the bounds of a scan.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'

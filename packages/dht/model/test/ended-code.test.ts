@@ -1,4 +1,5 @@
-// Tests what a version learns from the tombstone whose code it takes.
+// Tests a deploy that survives only in a tombstone: a concurrent version takes the new code from
+// it, and has to remember that deploy in its history.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

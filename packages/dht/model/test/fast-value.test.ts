@@ -223,8 +223,8 @@ describe('the fast encoder and decoder', () => {
     assert.deepEqual(decodeValue(encodeValue({ a: 1 })), { a: 1 })
   })
 
-  // The general ones take ten times as long, which for a million parts is a second of the main
-  // thread.
+  // The general encoder and decoder take ten times as long, which for a million parts is a second
+  // of the main thread.
   it('take large values of every kind of part', () => {
     const parts = [
       new Set([1]),

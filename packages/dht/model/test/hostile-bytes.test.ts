@@ -53,7 +53,7 @@ const FORMS: readonly Form[] = [
   }
 ]
 
-/** The thing in the bytes, or nothing where the decoder refused with its own code. */
+/** The decoded value, or undefined if the decoder refuses the bytes with its own error code. */
 function tried({ decode, code }: Form, bytes: Uint8Array): unknown {
   try {
     return decode(bytes)
@@ -67,7 +67,7 @@ function tried({ decode, code }: Form, bytes: Uint8Array): unknown {
   }
 }
 
-/** What was let in can be let out, and is then the same. */
+/** Asserts that whatever the decoder accepts can be encoded again, and then decodes to the same. */
 function survives(form: Form, bytes: Uint8Array): void {
   const thing = tried(form, bytes)
   if (thing === undefined) return

@@ -34,7 +34,7 @@ function with_(change: object): ObjectRecord {
   return { ...GOOD, siblings: [{ ...GOOD.siblings[0], ...change } as never] }
 }
 
-/** As many siblings, and the vector that knows them. */
+/** A record with `count` siblings, and a vector that covers them. */
 function many(count: number): ObjectRecord {
   const siblings = Array.from({ length: count }, (_, at) => sibling(`a${at + 1}=x`))
   return { context: vector(`a${count}`), siblings }
@@ -46,7 +46,7 @@ function vectorOf(length: number): Record<string, number> {
   )
 }
 
-/** The bytes with one of them changed: the only one of that value. */
+/** The bytes with `to` in place of the byte `from`, which has to occur exactly once. */
 function changed(bytes: Uint8Array, from: number, to: number): Uint8Array {
   assert.equal(bytes.filter((byte) => byte === from).length, 1)
   return bytes.map((byte) => (byte === from ? to : byte))

@@ -1,4 +1,4 @@
-// Values that are passed on without being built.
+// Tests lazy values, which stay encoded until somebody reads them.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import {

@@ -1,5 +1,5 @@
-// What a node derives by itself yields to what clients write, and takes no write along. The
-// examples use the notation of words.ts.
+// Tests derived versions, such as those of ticks: they yield to the writes of clients, and dropping
+// one loses no client's write. The examples use the notation of words.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/basics'

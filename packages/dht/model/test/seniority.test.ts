@@ -1,3 +1,6 @@
+// Tests the votes by which homes decide between rivals: objects that were created under one key
+// without knowing of each other.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

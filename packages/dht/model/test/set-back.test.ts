@@ -8,8 +8,8 @@ const HOUR = 3_600_000
 const NOW = 1_900_000_000_000
 
 /**
- * In how many milliseconds a timer is due that was set by a clock which was then set back by
- * `backMs`.
+ * A timer is set to run in `wait` ms, and then the clock is set back by `backMs`. Returns in how
+ * many milliseconds the timer is due now.
  */
 function waitOf(backMs: number, wait: number, every?: number): number {
   const writtenAt = NOW + backMs
@@ -30,7 +30,7 @@ function waitOf(backMs: number, wait: number, every?: number): number {
 it('a repeating timer ticks at once after the clocks were set back, and then in its usual interval', () => {
   assert.equal(waitOf(8 * HOUR, 1_000, 1_000), 0)
   assert.equal(waitOf(8 * HOUR, -5_000, 1_000), 0, 'its tick was late')
-  // As a tick leaves it that did not change the state: the version still seems to come from the
+  // This is the version after a tick that did not change the state. It still seems to come from the
   // future.
   const versions = record('{a1} a1=x').siblings.map((one) => ({
     ...one,

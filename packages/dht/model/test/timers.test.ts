@@ -16,7 +16,7 @@ function timer(name: string, due: number, every?: number, on: Timer['on'] = 'pri
   return { name, due, ...(every === undefined ? {} : { every }), on }
 }
 
-/** The record, its versions with these timers. */
+/** The record in `text` (words.ts), with one list of timers for each of its versions. */
 function timed(text: string, ...timers: (readonly Timer[])[]): ObjectRecord {
   const found = record(text)
   return {

@@ -184,8 +184,8 @@ describe('golden bytes', () => {
       },
       `01 02 01 01 6b 8c 02 6178 01 ${A} 02 08 01 41 01`
     ],
-    // Whoever knows no conditions reads a put that is pinned to code which no object has, and does
-    // not make it.
+    // A release without conditions reads this as a put that is pinned to code which no object has,
+    // and so refuses it.
     [
       'delete on a condition',
       {

@@ -6,7 +6,7 @@
 //   {a1} a1=cart/5.3.3          an object with a quorum of its own
 //   {a1} a1=cart!get.update     an active object: its code defines onGet and onUpdate
 //   {a1} a1=cart@500            it expires at 500
-//   {a1} a1=cart#7              of the life 7; without a #, of the life 0
+//   {a1} a1=cart#7              of the incarnation (life) 7; without a #, of the incarnation 0
 //
 // Actors are letters from a to f; on the wire each is its letter sixteen times.
 
@@ -21,7 +21,7 @@ export function actor(letter: string): Actor {
   return letter.repeat(16)
 }
 
-/** The name of a life, from its one digit. */
+/** The id of an incarnation, from its one digit. */
 export function life(digit: string): string {
   return digit.repeat(16)
 }

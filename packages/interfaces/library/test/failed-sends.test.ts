@@ -1,3 +1,5 @@
+// Tests the paging of `node.ordered.failed.list` across Raft groups.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Ask } from '@halley/backups'

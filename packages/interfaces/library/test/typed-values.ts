@@ -1,4 +1,5 @@
-// Values of an application's own types, as the library takes and gives them; tsc is the judge.
+// Type tests: the library takes and returns values of an application's own types. `tsc` checks this
+// file.
 import type { Unstorable } from '@halley/aso'
 import type { GetResult, HalleyNode, Storable, Value } from '../src/index.ts'
 
@@ -72,7 +73,7 @@ export async function refuses(): Promise<void> {
   await node.delete('k', { payload: [new Set([() => 1])] })
 }
 
-/** Stores what it is given: whoever calls it is told. */
+/** A generic wrapper. A value that cannot be stored is a compile error for the wrapper's caller. */
 export class Store<T extends object> {
   readonly #node: HalleyNode
 

@@ -1,4 +1,5 @@
-// A node that gets the core of ordered objects after its start passes on what it was told before.
+// A node that gets the core of ordered objects after its start gives that core the inputs that came
+// earlier.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue, orderedKey } from '@halley/model'

@@ -45,7 +45,7 @@ class Leaver {
     this.feed({ type: 'message.received', from: 'B', message: gossiped })
   }
 
-  /** Lets time pass, as the node wants it. */
+  /** Advances the time, and wakes the node at each of its deadlines. */
   pass(ms: Millis): void {
     const end = this.now + ms
     for (;;) {

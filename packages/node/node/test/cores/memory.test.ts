@@ -45,7 +45,7 @@ function assertBounded(
   t.diagnostic(
     `${full - empty} bytes after ${count} keys, and ${later - full} more after as many again`
   )
-  // An entry for each key or peer would take more.
+  // If the node kept an entry for each key or peer, it would grow by more than this.
   assert.ok(later - full < 600_000)
 }
 

@@ -1,5 +1,5 @@
-// The serial by which the versions that two coordinators write for one put are known as one
-// request.
+// Tests `Caller.serial`. If two coordinators write the same put, this number shows that their
+// versions come from one request.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

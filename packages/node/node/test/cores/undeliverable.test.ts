@@ -1,3 +1,5 @@
+// Tests what replaces a message for which the network's queue has no room.
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { EMPTY_RECORD, type Failure, type Message } from '@halley/model'

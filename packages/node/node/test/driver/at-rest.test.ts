@@ -1,4 +1,5 @@
-// What a node does not do while nothing happens.
+// Tests that an idle node avoids periodic work, such as listing its peers and checking its health,
+// and still notices changes.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Counters, Timings } from '@halley/local-client'

@@ -1,3 +1,5 @@
+// Tests the errors for a data folder that cannot be created or used.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { prepareDataFolder } from '../../src/driver/disk/data-folder.ts'

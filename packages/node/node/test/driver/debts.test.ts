@@ -1,4 +1,5 @@
-// What objects owe, on a disk: it outlives a node that is killed, and damage to it is forgiveness.
+// Tests the stored debts (overdrawn budgets) of objects: they survive a crash of the node, and a
+// damaged one is forgiven.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from '@halley/sandbox'

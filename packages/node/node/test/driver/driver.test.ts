@@ -1,4 +1,4 @@
-// The driver over the memory twins: real cores, a real sandbox, no sockets and no disk.
+// Tests the driver with real cores and a real sandbox. The network and the storage are in memory.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { type Coordinate, distance, keyBytes } from '@halley/model'

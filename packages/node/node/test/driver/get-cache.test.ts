@@ -1,5 +1,5 @@
-// A get that is answered from memory is answered as its handler would have answered it, to the last
-// count, and nothing else is.
+// Tests the cache of gets: a cached get has exactly the outcome that its handler would give,
+// including the usage, and no other get is answered from the cache.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { Logs } from '@halley/local-client'
@@ -35,7 +35,7 @@ function invocation(more: Partial<Invocation> = {}): Invocation {
   }
 }
 
-/** A node that remembers, and counts what it answered from memory. */
+/** A node with a cache of gets, which counts the hits. */
 function remembering(max?: number): { node: NodeFacts; cache: GetCache; hits: () => number } {
   let hits = 0
   const cache = new GetCache(() => hits++, max)
@@ -46,7 +46,7 @@ function remembering(max?: number): { node: NodeFacts; cache: GetCache; hits: ()
   }
 }
 
-/** Without what tells that it was run, or was not. */
+/** The outcome without its measured time, which only a real run has. */
 async function outcomeOf(asked: Invocation, node: NodeFacts = NODE): Promise<Outcome> {
   const found = await evaluate(sandbox, asked, node)
   assert.ok(!('chain' in found))
@@ -189,7 +189,7 @@ it('what comes from memory is what would have come of it, for whatever is asked'
           ...(payload === undefined ? {} : { payload: encodeValue(payload) })
         })
         assert.deepEqual(await outcomeOf(one, node), await outcomeOf(one))
-        // And again, from memory where it can be.
+        // Once more, now from the cache if the get is cacheable.
         assert.deepEqual(await outcomeOf(one, node), await outcomeOf(one))
       }
       all += hits()

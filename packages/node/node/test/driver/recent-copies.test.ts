@@ -1,5 +1,4 @@
-// What is known of a storage's copies without reading them: it is what the storage would say, and
-// it is bounded.
+// Tests the cache of a node's copies: it returns what the storage would, and its size is bounded.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bytesByOwner, digestOf, type IndexMark, keyBytes, type ObjectRecord } from '@halley/model'
@@ -61,7 +60,7 @@ describe('copies read or written lately', () => {
     storage.faults.flipBit('record', keyBytes('k'))
     assert.equal(load(storage, 'k').type, 'storage.loaded')
     assert.equal(load(storage, 'k', true).type, 'storage.unloaded')
-    // What was found damaged is known no more.
+    // A copy that was found damaged has left the cache.
     assert.equal(load(storage, 'k').type, 'storage.unloaded')
   })
 

@@ -89,7 +89,7 @@ test('a URL belongs to the narrowest destination that it lies below', () => {
   assert.equal(found('https://api.test/v1/a', 'other'), '')
 })
 
-/** What some server reads as `refunds`. */
+/** Spellings of a path that some servers read as `refunds`. */
 const REFUNDS = [
   'refunds',
   '%72efunds',

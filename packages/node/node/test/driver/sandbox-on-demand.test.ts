@@ -1,3 +1,5 @@
+// Tests when the lazy sandbox is created and closed, with fake sandboxes that record their calls.
+
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import {

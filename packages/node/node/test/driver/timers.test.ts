@@ -1,5 +1,5 @@
-// What handlers ask for with comet.setTimer and comet.clearTimer, as the cores take it; and the
-// timers of a storage.
+// Tests how the calls of `comet.setTimer` and `comet.clearTimer` are translated for the cores, and
+// the index of timers on the disk.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counters } from '@halley/local-client'

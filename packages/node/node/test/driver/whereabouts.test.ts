@@ -1,3 +1,5 @@
+// Tests which IP addresses of nodes are shown to handlers.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { describeNodes, nodeAddressesOf } from '../../src/driver/handlers/calls.ts'

@@ -1,3 +1,5 @@
+// Tests the sentence about missing copies, and when the automatic counts of copies are due.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CountTimes, copiesText } from '../../src/health/copies.ts'

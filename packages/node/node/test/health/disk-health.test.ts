@@ -1,3 +1,5 @@
+// Tests the probing of a disk that has refused writes, and the warning about lost objects.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Timings } from '@halley/local-client'

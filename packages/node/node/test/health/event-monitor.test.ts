@@ -1,4 +1,4 @@
-// What the log of a node says, and how often: the watch is shown one scene after the other.
+// Tests what a node's log says, and how often. The monitor is given a series of snapshots.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -25,7 +25,7 @@ const CALM: Snapshot = {
   copies: undefined
 }
 
-/** A watch that looks once a second. */
+/** An EventMonitor that gets a snapshot once a second. */
 class Watched {
   readonly logged: UntimedEvent[] = []
   readonly watch = new EventMonitor((event) => this.logged.push(event))
@@ -35,7 +35,7 @@ class Watched {
     this.see({})
   }
 
-  /** The scene stays for some seconds. Returns the kinds of the events. */
+  /** Shows the monitor this snapshot for some seconds. Returns the kinds of the events. */
   see(snapshot: Partial<Snapshot>, seconds = 1): string[] {
     this.logged.length = 0
     for (let left = seconds; left > 0; left--) {

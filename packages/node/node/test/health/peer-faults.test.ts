@@ -1,3 +1,5 @@
+// Tests the rate limit on log lines about the faults of peers.
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { faultLog } from '../../src/health/peer-faults.ts'

@@ -1,3 +1,5 @@
+// Tests when a visiting node counts copies, which makes it dial idle homes.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Counters, Timings } from '@halley/local-client'
