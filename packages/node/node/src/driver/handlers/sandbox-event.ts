@@ -66,8 +66,8 @@ function payloadOf(payload: Uint8Array, source: string): Value {
 
 /**
  * Restores the `undefined` arguments, which travel as `{ $undefined: true }`
- * (ordered/class-model/src/arguments.ts). A class that was compiled before 0.3.0 cannot take them:
- * it gets null instead, and trailing ones are left out.
+ * (ordered/class-model/src/arguments.ts). A stored class without `hasUndefinedArguments` gets null
+ * instead, and trailing ones are left out.
  */
 function argumentsOf(marked: readonly Value[], source: string): Value[] {
   const args = unmarkUndefined(marked, UNDEFINED)

@@ -70,7 +70,7 @@ export function translateOutcome(
 /**
  * Replaces the `undefined` arguments of the messages that the handler sends by
  * `{ $undefined: true }`, so that they survive encoding (ordered/class-model/src/arguments.ts).
- * That is skipped for a class that was compiled before 0.3.0.
+ * That is skipped for a stored class without `hasUndefinedArguments`.
  */
 function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished | Stored {
   if (!outcome.actions.some(({ type }) => type === 'send')) return outcome
