@@ -167,7 +167,7 @@ type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
 /**
  * The reads of instances that the node makes on behalf of other code
- * (dht/objects/src/ordered/read-requests.ts). They are not methods of `Client`, because that class
+ * (ordered/order/src/events/reads.ts). They are not methods of `Client`, because that class
  * is exported to programs.
  */
 interface InstanceReads {

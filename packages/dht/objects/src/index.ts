@@ -11,9 +11,10 @@ export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
 export { withRecordedChanges } from './events/crdt.ts'
 export { withNewNames } from './events/renames.ts'
-export { checkTimers, firstTimers, timersFull } from './events/timers.ts'
+export { checkTimers, firstTimers, SELECT_HANDLER, timersFull } from './events/timers.ts'
 export type * from './handlers/calls.ts'
 export { callRefusal } from './handlers/calls.ts'
+export { NO_CALLS } from './handlers/chains.ts'
 export * from './handlers/invocation.ts'
 export {
   HANDLER_NAMES,
@@ -23,31 +24,25 @@ export {
 } from './handlers/misspelt-code.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
-export { checkSends, ONLY_ORDERED } from './ordered/mail.ts'
-export {
-  isRead,
-  type ReadTarget,
-  requestOfRead,
-  seenRead,
-  versionToRetry
-} from './ordered/read-requests.ts'
+export { mailOf } from './ordered/mail.ts'
+export type { OrderedRules } from './ordered/port.ts'
 export {
   EARLY_READ,
   nestedRead,
   OPEN_NETWORK,
-  READ_STEPS,
-  resultOfRead,
-  usageOfRead
+  type ReadAnswer,
+  stepsOfFailure,
+  unreachable
 } from './ordered/reads.ts'
-export {
-  NO_CALLS,
-  NO_LOCAL,
-  OWN_QUORUM,
-  replicaRefusal,
-  SEVERAL_VERSIONS
-} from './ordered/rules.ts'
-export { sendsOf } from './ordered/sends.ts'
-export { urlOf } from './ordered/webhook-path.ts'
 export { tooLargeForHandlers } from './steps/size-limits.ts'
-export type { ClassCreator, ClassGuard, ClassTarget } from './steps/step.ts'
+export {
+  type ClassCreator,
+  type ClassGuard,
+  type ClassTarget,
+  type CommitStep,
+  type EventFacts,
+  orFailure,
+  type Step
+} from './steps/step.ts'
 export { stuckLine } from './turns/results.ts'
+export { isDryRun, isForWatcher, isRead, type TurnRequest } from './turns/turn-request.ts'

@@ -60,7 +60,8 @@ import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './handl
 import { Seeds } from './handlers/seeds.ts'
 import type { ObjectsOptions } from './options.ts'
 import { CacheStamps } from './ordered/cache-stamps.ts'
-import { isRead } from './ordered/read-requests.ts'
+import { NO_ORDERED_RULES, type OrderedRules } from './ordered/port.ts'
+import type { ReadAnswer } from './ordered/reads.ts'
 import { CONTEXT_AHEAD, isAhead, nextStep } from './steps/next-step.ts'
 import type { ClassGuard, EventFacts } from './steps/step.ts'
 import { Accounting } from './turns/accounting.ts'
@@ -82,15 +83,16 @@ import {
   type Turn,
   triggerOf
 } from './turns/turn.ts'
-import { isBackground, isForWatcher, type TurnRequest } from './turns/turn-request.ts'
+import {
+  isBackground,
+  isForWatcher,
+  isRead,
+  readsAtGate,
+  type TurnRequest
+} from './turns/turn-request.ts'
 
-interface ObjectsInit extends InspectionSources {
-  readonly self: NodeId
-  /** Seeds the randomness of handlers. It is new at each start, and never leaves the node. */
-  readonly secret: string
-  readonly options: ObjectsOptions
-  /** The wall clock (see basics/time.ts). */
-  readonly wall: () => Millis
+/** What the node knows about its wall clock. */
+interface ClockChecks {
   /** By how much the clock that most nodes agree on is ahead of this node's. Default: 0. */
   readonly clockAhead?: () => Millis
   /** Whether most nodes confirm that. Otherwise this node only suspects it. Default: false. */
@@ -99,6 +101,15 @@ interface ObjectsInit extends InspectionSources {
   readonly isClockUnchecked?: () => boolean
   /** Whether it has asked one of them already. Default: false. */
   readonly isClockBeingChecked?: () => boolean
+}
+
+interface ObjectsInit extends InspectionSources, ClockChecks {
+  readonly self: NodeId
+  /** Seeds the randomness of handlers. It is new at each start, and never leaves the node. */
+  readonly secret: string
+  readonly options: ObjectsOptions
+  /** The wall clock (see basics/time.ts). */
+  readonly wall: () => Millis
   readonly emit: (effect: ObjectsEffect) => void
   /**
    * Stores changed debts (overdrawn budgets, budgets/debts.ts), which are handed back at the next
@@ -113,11 +124,16 @@ interface ObjectsInit extends InspectionSources {
    */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
   readonly classGuard?: ClassGuard | undefined
+  /** Default: ordered objects have no rules of their own, and nothing is sent. */
+  readonly orderedRules?: OrderedRules
   /** Verifies the signatures of owners. Default: no object has one. */
   readonly isSigned?: IsSigned | undefined
   /** Default: there is none. */
   readonly hasSuccessor?: HasSuccessor
 }
+
+/** An ordered object needs no checks, because its group corrects the time itself. */
+const NO_CLOCK_CHECKS: ClockChecks = {}
 
 export class Objects {
   readonly counts = new Counts(OBJECTS_COUNTS)
@@ -143,7 +159,7 @@ export class Objects {
       counts,
       emit,
       now,
-      clockAhead: ({ request }) => (isOrdered(request.key) ? 0 : (init.clockAhead?.() ?? 0)),
+      clockAhead: ({ request }) => this.#clockChecks(request).clockAhead?.() ?? 0,
       pauses: { count: 0, resumedAt: Number.NEGATIVE_INFINITY },
       turns: new TransitMap(),
       mailboxes: new Mailboxes(options.mailboxEvents, (id, isNext, aside) =>
@@ -154,6 +170,7 @@ export class Objects {
       cacheStamps: new CacheStamps(),
       seeds: new Seeds(init.secret),
       owners: new Owners(init.isSigned),
+      orderedRules: init.orderedRules ?? NO_ORDERED_RULES,
       advance: (turn) => this.#advance(turn),
       passGate: (key, holder) => this.#passGate(key, holder),
       fail: (turn, failure) => this.#fail(turn, failure),
@@ -186,9 +203,7 @@ export class Objects {
     if ('code' in admitted) return this.#results.refuse(id, request, admitted)
 
     const { key } = request
-    // Reading an ordered object takes no time, and a call always runs a handler. So it reads once,
-    // when it has the gate.
-    if (request.op === 'call' && isOrdered(key)) this.#queueForGate(admitted)
+    if (readsAtGate(request)) this.#queueForGate(admitted)
     else if (isSingleReplica(request)) this.#parts.emit({ type: 'refresh', turn: id, key })
     else this.#read(admitted, request.op === 'inspect' ? 'all replicas' : 'quorum')
   }
@@ -270,16 +285,20 @@ export class Objects {
    * question first, so a read of all of them waits just long enough.
    */
   #shouldAwaitClock({ request, askedEveryone }: Turn, record: ObjectRecord): boolean {
-    if (askedEveryone || this.#init.isClockBeingChecked?.() !== true) return false
-    return !isOrdered(request.key) && !isSingleReplica(request) && mayUseClock(request, record)
+    if (askedEveryone || this.#clockChecks(request).isClockBeingChecked?.() !== true) return false
+    return !isSingleReplica(request) && mayUseClock(request, record)
   }
 
   /** A failure if the event depends on the time, and this node's clock may be wrong. */
   #checkClock(turn: Turn, record: ObjectRecord): Failure | undefined {
     const { request } = turn
-    if (request.op === 'tick' && !isOrdered(request.key) && this.#init.isClockUnchecked?.())
+    if (request.op === 'tick' && this.#clockChecks(request).isClockUnchecked?.())
       return CLOCK_UNCHECKED
     return clockFailure(this.#parts.clockAhead(turn), request, record)
+  }
+
+  #clockChecks({ key }: TurnRequest): ClockChecks {
+    return isOrdered(key) ? NO_CLOCK_CHECKS : this.#init
   }
 
   /** Answers `refresh` with this node's own copy. */
@@ -371,10 +390,10 @@ export class Objects {
 
   /** Takes the turn's next step: runs a handler, commits, or fails. */
   #advance(turn: Turn): void {
-    const step = nextStep(turn.facts as EventFacts)
+    const { accounting, orderedRules, emit } = this.#parts
+    const step = nextStep(turn.facts as EventFacts, orderedRules)
     if (step.do === 'invoke') return this.#invoke(turn, step.invocation)
 
-    const { accounting, emit } = this.#parts
     if (step.do === 'commit' && isBackground(turn.request)) accounting.chargeCopies(turn, step)
     accounting.settle(turn, writes(step))
     if (step.violation !== undefined && turn.invocation !== undefined)
@@ -388,7 +407,7 @@ export class Objects {
     turn.trigger = triggerOf(turn.facts as EventFacts, invocation.source)
     const isFirstHandler = turn.outcomes.length === 0
     if (isFirstHandler) {
-      const isClockWrong = !isOrdered(turn.request.key) && this.#init.isClockWrong?.()
+      const isClockWrong = this.#clockChecks(turn.request).isClockWrong?.()
       const failure = isClockWrong
         ? clockOff(clockAhead(turn))
         : accounting.checkBudgets(turn, invocation)
@@ -439,10 +458,10 @@ export class Objects {
     this.#parts.chains.answered(id, result)
   }
 
-  /** Answers `readInstance` with the other instance's response, in a later step of the node. */
-  instanceRead(id: number, read: number, response: ClientResponse, now: Millis): void {
+  /** Answers `readInstance`, in a later step of the node. */
+  instanceRead(id: number, read: number, answer: ReadAnswer, now: Millis): void {
     this.#now = now
-    this.#handlerRuns.reads.answered(id, read, response, now)
+    this.#handlerRuns.reads.answered(id, read, answer, now)
   }
 
   // ── permitting and committing ──

@@ -2,7 +2,7 @@
 // leaves the process.
 import { wallMs } from '@halley/clock'
 import { encodeValue, SEND_BYTES, STREAM_BYTES, type Value } from '@halley/model'
-import { urlOf } from '@halley/objects'
+import { urlOf } from '@halley/order'
 import type { Outside } from '@halley/simulator'
 
 type Webhook = Parameters<Outside['post']>[1]

@@ -24,7 +24,7 @@ import {
   unlessFails
 } from '@halley/local-client'
 import { isOwned, isPlainObject, type Key, type PutRequest, sha256 } from '@halley/model'
-import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
+import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/order'
 import type { Ask } from './ask.ts'
 import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
@@ -177,7 +177,7 @@ function checkForm(
 }
 
 /**
- * Refuses what the leader would refuse (dht/objects/src/ordered/rules.ts), and what would damage
+ * Refuses what the leader would refuse (ordered/order/src/events/rules.ts), and what would damage
  * Halley's own objects.
  */
 function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {

@@ -42,7 +42,7 @@ import {
   type SendsPage,
   sendError
 } from '@halley/node/cores'
-import { sendsOf } from '@halley/objects'
+import { sendsOf } from '@halley/order'
 import { type Ask, askEachGroup } from './ask.ts'
 
 /** Prefixes the id of a failed send in an export, so that it is never taken for one that waits. */

@@ -3,6 +3,22 @@
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { MAX_GROUPS } from './disk/layout.ts'
 export { membersOn, withoutMembers } from './disk/members.ts'
+export {
+  answerOfRead,
+  READ_STEPS,
+  type ReadTarget,
+  requestOfRead,
+  seenRead,
+  versionToRetry
+} from './events/reads.ts'
+export {
+  NO_LOCAL,
+  ORDERED_RULES,
+  OWN_QUORUM,
+  replicaRefusal,
+  SEVERAL_VERSIONS
+} from './events/rules.ts'
+export { checkSends, ONLY_ORDERED } from './events/sending.ts'
 export type { GroupMessage } from './group-messages.ts'
 export type { Allowances } from './groups/allowances.ts'
 export { assign } from './groups/assignment.ts'
@@ -27,6 +43,7 @@ export {
 export { answerTo } from './outbox/inbox.ts'
 export { baseOf, type DestinationUrls, route } from './outbox/routing.ts'
 export { answered } from './outbox/saved.ts'
+export { sendsOf } from './outbox/sends.ts'
 export type {
   ClassResult,
   HttpRequest,
@@ -36,6 +53,7 @@ export type {
   Webhook,
   WebhookResult
 } from './outbox/transport.ts'
+export { urlOf } from './outbox/webhook-path.ts'
 export type {
   AnswerTo,
   Listed,

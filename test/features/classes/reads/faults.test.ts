@@ -25,9 +25,9 @@ const PLANTED = [
   {
     what: 'reuses the response to a read for half a second',
     file: 'node/node/src/cores/ordered.ts',
-    find: 'read.id, response, now())',
+    find: 'answerOfRead(read, response)',
     replace:
-      'read.id, ((this.kept ??= {})[read.key + Math.floor(now() / 500)] ??= response), now())',
+      'answerOfRead(read, ((this.kept ??= {})[read.key + Math.floor(now() / 500)] ??= response))',
     caught: /a stale read/,
     seed: 1
   },

@@ -18,10 +18,10 @@ import {
   type Sibling
 } from '@halley/model'
 import { unlessReverting } from '../events/leftovers.ts'
-import { declarationOfVersion, orFailure, withNewNames } from '../events/renames.ts'
+import { declarationOfVersion, withNewNames } from '../events/renames.ts'
 import type { Invocation, Outcome } from '../handlers/invocation.ts'
 import { stateToUpgrade } from '../old-data/lost-progress.ts'
-import { type EventFacts, invoke, propertiesOf, type Step } from '../steps/step.ts'
+import { type EventFacts, invoke, orFailure, propertiesOf, type Step } from '../steps/step.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { withEarlierProgress } from './migrations.ts'
 import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'

@@ -37,7 +37,6 @@ import { getStep } from '../events/get.ts'
 import { afterMerge, storeMergedStep } from '../events/merge.ts'
 import { firstTimers, upgradedTimers } from '../events/timers.ts'
 import { hasSideEffects, type Succeeded } from '../handlers/invocation.ts'
-import { isRead } from '../ordered/read-requests.ts'
 import { dotsOf, newIncarnation, tombstone } from '../steps/edits.ts'
 import {
   contextOnly,
@@ -47,7 +46,7 @@ import {
   refused,
   type Step
 } from '../steps/step.ts'
-import { deploys, isForWatcher, type TurnRequest } from '../turns/turn-request.ts'
+import { deploys, isForWatcher, isRead, type TurnRequest } from '../turns/turn-request.ts'
 import { afterUpgrades } from '../versions/distinct-versions.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
 import { keepsCode, stateWith } from './runs.ts'

@@ -4,9 +4,7 @@
 import {
   declarationOfState,
   type EncodedValue,
-  type Failure,
   hasCrdtFields,
-  ModelError,
   type RecordDeclaration,
   renamedState,
   renamesBetween,
@@ -53,13 +51,4 @@ export function declarationOfVersion(
   version: Pick<Sibling, 'code' | 'state'>
 ): RecordDeclaration | undefined {
   return hasCrdtFields(version) ? declarationOfState(version.state) : undefined
-}
-
-export function orFailure<Result>(task: () => Result): Result | Failure {
-  try {
-    return task()
-  } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    return { code: error.code, message: error.message }
-  }
 }

@@ -14,8 +14,8 @@ import { hasDeployedLimits } from '../budgets/trust.ts'
 import { classUpgrade, isClass, type Upgraded } from '../classes/class-upgrade.ts'
 import type { Outcome } from '../handlers/invocation.ts'
 import { tooLargeForHandlers } from '../steps/size-limits.ts'
-import { type EventFacts, invoke, propertiesOf, type Step } from '../steps/step.ts'
-import { declarationOfVersion, orFailure } from './renames.ts'
+import { type EventFacts, invoke, orFailure, propertiesOf, type Step } from '../steps/step.ts'
+import { declarationOfVersion } from './renames.ts'
 
 /**
  * The next run, or the result.

@@ -29,7 +29,6 @@ import type { CallErrorCode } from '../errors.ts'
 import { DECLINED } from '../events/get.ts'
 import { mayCall } from '../events/restricted.ts'
 import type { ObjectsOptions } from '../options.ts'
-import { NO_CALLS } from '../ordered/rules.ts'
 import type { EventFacts } from '../steps/step.ts'
 import { spenderOf, type Turn } from '../turns/turn.ts'
 import { isBackground, isDryRun, isForWatcher } from '../turns/turn-request.ts'
@@ -270,6 +269,12 @@ export class Chains {
   #lateMessage(what: string): string {
     return `${what} within the ${this.#init.options.chainMs} ms that a handler may wait in all`
   }
+}
+
+export const NO_CALLS: Failure = {
+  code: 'ORDERED_UNSUPPORTED',
+  message:
+    'an ordered object cannot use comet.get, put, delete or lookup, because its event may still be discarded. Send a message with comet.send, read an instance of a class with comet.object, or let the client make the call'
 }
 
 /** The reason why handlers must not make calls in this event, or undefined if they may. */

@@ -1,8 +1,8 @@
-// Suspends methods that await reads of other instances (dht/objects/src/ordered/read-requests.ts).
-// The reading method keeps its place in its instance's mailbox, so its call stays a transaction.
-// While it waits, it releases the instance's lock (the gate, mailbox.ts) to reads by other
-// instances, which see the state before its call. A method that is being read cannot read further,
-// so no cycle of waiting instances can form.
+// Suspends methods that await reads of other instances (ordered/order/src/events/reads.ts). The
+// reading method keeps its place in its instance's mailbox, so its call stays a transaction. While
+// it waits, it releases the instance's lock (the gate, mailbox.ts) to reads by other instances,
+// which see the state before its call. A method that is being read cannot read further, so no cycle
+// of waiting instances can form.
 //
 //   deciding  ──wait───────────────────────────────────► calling
 //   calling   ──every read is answered, or one is not──► returning
@@ -18,12 +18,12 @@ import { type Cancel, type Deadline, Deadlines, LruMap, type Millis } from '@hal
 import {
   bareKey,
   type ClientResponse,
-  encodeValue,
   type Failure,
   isOrdered,
   type Key,
   NO_USAGE,
   parseStub,
+  type SeenRead,
   type Usage
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
@@ -31,11 +31,10 @@ import { MIGRATION_TIMER } from '../classes/migration-progress.ts'
 import type { ObjectsCounts } from '../counts.ts'
 import type { ObjectsEffect } from '../effects.ts'
 import type { CallResult, ReadCall, Waiting } from '../handlers/calls.ts'
+import { NO_CALLS } from '../handlers/chains.ts'
 import type { Failed, Invocation } from '../handlers/invocation.ts'
 import { addUsage, type Reading, type Turn } from '../turns/turn.ts'
-import { isForWatcher } from '../turns/turn-request.ts'
-import { isRead, seenRead, unreachable } from './read-requests.ts'
-import { NO_CALLS } from './rules.ts'
+import { isForWatcher, isRead } from '../turns/turn-request.ts'
 
 export interface ReadsInit {
   readonly options: { readonly chainMs: Millis }
@@ -43,6 +42,17 @@ export interface ReadsInit {
   readonly emit: (effect: ObjectsEffect) => void
   /** The turn waits no longer. `resume` has to follow when it has its gate again. */
   readonly ready: (turn: Turn) => void
+}
+
+export interface ReadAnswer {
+  /**
+   * What settles the reader's promise, or the reader's failure if the instance could not answer.
+   */
+  readonly result: CallResult | Failure
+  /** What the read adds to the usage of its reader, so that a visitor pays for it. */
+  readonly usage: Usage
+  /** A summary of the result, for those who follow it. It takes a hash, so it is made on demand. */
+  readonly seen: () => SeenRead
 }
 
 interface Wait {
@@ -101,12 +111,10 @@ export class Reads {
     return undefined
   }
 
-  /** The response to a read. It is ignored if the reader has given up. */
-  answered(turn: number, id: number, response: ClientResponse, now: Millis): void {
+  /** The answer to a read. It is ignored if the reader has given up. */
+  answered(turn: number, id: number, { result, usage, seen }: ReadAnswer, now: Millis): void {
     const wait = this.#waits.get(turn)
-    const read = wait?.open.get(id)
-    if (wait === undefined || read === undefined) return
-    const result = resultOfRead(read, response)
+    if (wait === undefined || !wait.open.has(id)) return
     if ('code' in result) return this.#end(wait, result)
     const reading = wait.turn.reading as Reading
     const { request, caller } = wait.turn
@@ -114,8 +122,8 @@ export class Reads {
     // a plain 'call', its 'join', or an 'emit', which is how its access is checked again
     // (ordered/classes/src/rooms/access.ts).
     const { event = 'call' } = caller.connection ?? {}
-    if (isForWatcher(request) || event !== 'call') reading.seen.push(seenRead(read, response))
-    reading.usage = addUsage(reading.usage, usageOfRead(response))
+    if (isForWatcher(request) || event !== 'call') reading.seen.push(seen())
+    reading.usage = addUsage(reading.usage, usage)
     wait.results.push(result)
     wait.open.delete(id)
     if (wait.open.size > 0) return
@@ -211,49 +219,10 @@ function refusalOf(
 }
 
 /**
- * What settles the reader's promise, or the failure of the reader if the instance could not answer.
- */
-export function resultOfRead(
-  { id, key, method }: ReadCall,
-  response: ClientResponse
-): CallResult | Failure {
-  if (response.ok) {
-    const reply = response.op === 'get' ? response.replies.at(-1) : undefined
-    return { id, ok: true, answer: { value: reply?.value ?? NO_RESULT } }
-  }
-  const { code, message, details = {} } = response.failure
-  if (retryOf(response.failure) !== 'no') return unreachable(key, message)
-  if (code === 'OUTBOX_UNSUPPORTED') return { id, ok: false, failure: unorderedTarget(key) }
-  const { thrown = 'METHOD_THREW', thrownMessage = message } = details
-  const failure =
-    code === 'HANDLER_THREW'
-      ? { code: String(thrown), message: String(thrownMessage) }
-      : { code, message }
-  // Say which read has failed, or the reader's caller would take these codes for errors in its own
-  // call.
-  const isUnrun = /^(?:METHOD_UNKNOWN|ARGUMENTS_INVALID)$/.test(failure.code)
-  if (code !== 'HANDLER_THREW' || isUnrun)
-    failure.message = `reading ${method.slice(0, 64)} of ${key} has failed: ${failure.message}`
-  return { id, ok: false, failure }
-}
-
-/**
- * The steps that a read is charged for the nodes' work, besides its method. That work takes about a
- * quarter of a millisecond.
- */
-export const READ_STEPS = 2 ** 17
-
-/**
  * From this many steps on, a handler's failure reports them in its details, as the failure of a
  * long run does.
  */
 const NAMED_STEPS = 2 ** 20
-
-/** What a read adds to the usage of its reader, so that a visitor pays for it. */
-export function usageOfRead(response: ClientResponse): Usage {
-  const usage = response.ok ? response.usage : { ...NO_USAGE, steps: stepsOf(response.failure) }
-  return { ...usage, steps: usage.steps + READ_STEPS }
-}
 
 /**
  * The response of a turn that has read other instances: with their usage, and for a watcher with
@@ -264,16 +233,25 @@ export function withReads(response: ClientResponse, { seen, usage }: Reading): C
     seen.length === 0 || (!response.ok && retryOf(response.failure) !== 'no') ? {} : { reads: seen }
   if (response.ok) return { ...response, ...reads, usage: addUsage(response.usage, usage) }
   const { failure } = response
-  const steps = stepsOf(failure) + usage.steps
+  const steps = stepsOfFailure(failure) + usage.steps
   if (failure.code !== 'HANDLER_THREW' || steps < NAMED_STEPS) return { ...response, ...reads }
   return { ok: false, failure: { ...failure, details: { ...failure.details, steps } }, ...reads }
 }
 
-function stepsOf({ details }: Failure): number {
+export function stepsOfFailure({ details }: Failure): number {
   return typeof details?.steps === 'number' ? details.steps : 0
 }
 
-const NO_RESULT = encodeValue(null)
+/**
+ * The failure of the reading method itself, which cannot catch it. Otherwise a short outage could
+ * be taken for a result, or fail a message for good.
+ */
+export function unreachable(key: Key, why: string): Failure {
+  return {
+    code: 'INSTANCE_UNREACHABLE',
+    message: `${key} could not be read, so nothing was done: ${why}`
+  }
+}
 
 /** @param name of the instance or the query function that was read */
 export function nestedRead(name: string): Failure {
@@ -283,12 +261,6 @@ export function nestedRead(name: string): Failure {
 
 function unsupported(message: string): Failure {
   return { code: 'READ_UNSUPPORTED', message }
-}
-
-function unorderedTarget(key: Key): Failure {
-  return unsupported(
-    `${key} cannot be read, because its class is always-writable and its state may be stale`
-  )
 }
 
 const UNORDERED_READER = unsupported(

@@ -45,7 +45,7 @@ import { restoreStep } from '../events/restore.ts'
 import { selectStep } from '../events/select.ts'
 import { tickStep } from '../events/tick.ts'
 import { timersFull } from '../events/timers.ts'
-import { orderedStep } from '../ordered/rules.ts'
+import type { OrderedRules } from '../ordered/port.ts'
 import { deploys, isBackground, isDryRun, type TurnRequest } from '../turns/turn-request.ts'
 import { withRequestNoted } from './requests-of-state.ts'
 import type { Answer, CommitStep, EventFacts, Step } from './step.ts'
@@ -102,9 +102,9 @@ export function needsPermissionAnyway({ request, caller, live }: EventFacts): bo
 }
 
 /** The next step of an event at its object. */
-export function nextStep(facts: EventFacts): Step {
+export function nextStep(facts: EventFacts, orderedRules: OrderedRules): Step {
   const step = isOrdered(facts.request.key)
-    ? orderedStep(facts, replicatedStep)
+    ? orderedRules.step(facts, replicatedStep)
     : withReceipt(withRequestNoted(withCatchUp(facts, replicatedStep), facts), facts)
   if (step.do !== 'commit') return step
   for (const { content } of step.edits) {

@@ -23,6 +23,7 @@ import {
   isOrdered,
   isPlainObject,
   type Key,
+  ModelError,
   NOT_THE_HANDLERS_FAULT,
   type NodeId,
   type ObjectRecord,
@@ -360,4 +361,14 @@ export function propertiesOf(
   if (!isPlainObject(value)) return undefined
   const { [BOOKKEEPING_FIELD]: bookkeeping, ...properties } = value
   return isBookkeeping(bookkeeping) ? properties : value
+}
+
+/** The task's result, or the ModelError that it throws as a failure. */
+export function orFailure<Result>(task: () => Result): Result | Failure {
+  try {
+    return task()
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return { code: error.code, message: error.message }
+  }
 }

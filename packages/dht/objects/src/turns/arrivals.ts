@@ -9,16 +9,14 @@ import {
   type Caller,
   type ClassVersion,
   type Failure,
-  isOrdered,
   type Key,
   OUT_OF_TURN,
   type PutRequest
 } from '@halley/model'
 import { Visitors } from '../budgets/visitors.ts'
-import { isRead } from '../ordered/read-requests.ts'
 import type { TurnParts } from './parts.ts'
 import type { Turn } from './turn.ts'
-import { isBackground, type TurnRequest } from './turn-request.ts'
+import { isBackground, isRead, readsAtGate, type TurnRequest } from './turn-request.ts'
 
 type ClassOf = (key: Key) => ClassVersion | undefined
 
@@ -64,7 +62,7 @@ export class Arrivals {
       isWritingCall,
       seenChanges: mailboxes.changes(request.key),
       predecessor,
-      successors: request.op === 'call' && isOrdered(request.key) ? undefined : [],
+      successors: readsAtGate(request) ? undefined : [],
       phase: 'reading',
       askedEveryone: false,
       outcomes: [],

@@ -22,7 +22,7 @@ import {
   withUnknownOutcome
 } from '@halley/model'
 import { attachedBy, broadcastsBy } from '../ordered/attached.ts'
-import { sendingOf } from '../ordered/mail.ts'
+import type { OrderedRules } from '../ordered/port.ts'
 import { packedLocal } from '../steps/edits.ts'
 import { needsPermission, needsPermissionAnyway } from '../steps/next-step.ts'
 import type { Answer, CommitStep, EventFacts } from '../steps/step.ts'
@@ -52,7 +52,7 @@ export class Commits {
   }
 
   begin(turn: Turn, step: CommitStep): void {
-    const { clockAhead, pauses, fail } = this.#parts
+    const { clockAhead, pauses, orderedRules, fail } = this.#parts
     const { record } = turn.facts as EventFacts
     // The record may have gained versions from a shared commit since the clock was checked, and the
     // edits may drop them as expired.
@@ -61,7 +61,7 @@ export class Commits {
       clockFailure(aheadMs, turn.request, record) ?? lifetimeFailure(aheadMs, step.edits)
     if (failure !== undefined) return fail(turn, failure)
 
-    const commit = commitOf(turn, step)
+    const commit = commitOf(turn, step, orderedRules)
     turn.afterwards = step
     turn.commit = commit
     if (commit === undefined) return this.#endWithoutWrite(turn, step)
@@ -179,13 +179,13 @@ export class Commits {
 }
 
 /** What the turn has to write, or undefined if it has changed nothing. */
-function commitOf(turn: Turn, step: CommitStep): Commit | undefined {
+function commitOf(turn: Turn, step: CommitStep, orderedRules: OrderedRules): Commit | undefined {
   const { edits, local, ticks, quorum } = step
   const facts = turn.facts as EventFacts
   const { record, quorum: formerQuorum, now: at } = facts
   // An ordered object also writes its rows, its outgoing messages, and the broadcasts to its room.
   const attached = attachedBy(facts, step)
-  const sending = sendingOf(facts, step, turn.invocation)
+  const sending = orderedRules.sendingOf(facts, step, turn.invocation)
   const broadcasts = broadcastsBy(facts, step)
   if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) return undefined
 

@@ -32,9 +32,8 @@ import type { Waiting } from '../handlers/calls.ts'
 import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from '../handlers/invocation.ts'
 import { settingInTheWay } from '../handlers/own-settings.ts'
 import { attachmentsAfter, withoutDroppedAttachments } from '../ordered/attached.ts'
-import { checkSends } from '../ordered/mail.ts'
+import type { OrderedRules } from '../ordered/port.ts'
 import { Reads } from '../ordered/reads.ts'
-import { withoutLocal } from '../ordered/rules.ts'
 import { type EventFacts, localAfter } from '../steps/step.ts'
 import { withTable } from '../versions/rivals.ts'
 import { Batch } from './batch.ts'
@@ -140,16 +139,16 @@ export class HandlerRuns {
     // Some requests run their handlers with fewer rights, such as without side effects or without
     // `local`.
     const restricted = enforceRestriction(request, withoutVoidEffects(invocation, result))
-    this.#onEnded(turn, invocation, withoutLocal(request, restricted))
+    this.#onEnded(turn, invocation, restricted)
   }
 
   /** @param knownDecline the result of `#reasonToDecline`, if the caller has found one already */
   #onEnded(turn: Turn, invocation: Invocation, outcome: Outcome, knownDecline?: Failure): void {
-    const { chains, accounting, emit, fail, advance } = this.#parts
+    const { chains, accounting, orderedRules, emit, fail, advance } = this.#parts
     chains.ended(turn.id)
     accounting.chargeHandler(turn, invocation, outcome)
 
-    const checked = checkOutcome(turn, invocation, outcome)
+    const checked = checkOutcome(turn, invocation, outcome, orderedRules)
     accounting.noteIfWriting(turn, invocation, checked)
     const decline = knownDecline ?? this.#reasonToDecline(turn, invocation, checked)
     if (decline !== undefined) return fail(turn, decline)
@@ -252,7 +251,12 @@ function isSuspended(result: Outcome | Waiting): result is Waiting {
 }
 
 /** The outcome, or a failure if the handler did what its event does not allow. */
-function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Outcome {
+function checkOutcome(
+  turn: Turn,
+  invocation: Invocation,
+  outcome: Outcome,
+  orderedRules: OrderedRules
+): Outcome {
   let checked = checkTimers(invocation, outcome, turn.options)
   checked = checkTick(invocation, checked)
   checked = checkMergedLifetime(invocation, checked)
@@ -265,5 +269,5 @@ function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Out
     checked,
     (invocation.isDeployed && deployedLimits) || limits
   )
-  return checkSends(turn, invocation, checked, turn.options.destinations)
+  return orderedRules.checkOutcome(turn, invocation, checked, turn.options.destinations)
 }

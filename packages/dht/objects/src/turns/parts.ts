@@ -11,6 +11,7 @@ import type { Chains } from '../handlers/chains.ts'
 import type { Seeds } from '../handlers/seeds.ts'
 import type { ObjectsOptions } from '../options.ts'
 import type { CacheStamps } from '../ordered/cache-stamps.ts'
+import type { OrderedRules } from '../ordered/port.ts'
 import type { Accounting } from './accounting.ts'
 import type { Mailboxes } from './mailbox.ts'
 import type { Turn } from './turn.ts'
@@ -54,6 +55,7 @@ export interface TurnParts {
   readonly seeds: Seeds
   /** Verifies which public key an object belongs to. */
   readonly owners: Owners
+  readonly orderedRules: OrderedRules
 
   /** Takes the turn's next step: runs a handler, commits, or fails. */
   readonly advance: (turn: Turn) => void

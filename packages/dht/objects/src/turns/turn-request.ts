@@ -1,7 +1,14 @@
 // The requests that start an event, and the questions that the core asks about them. Besides the
 // requests of clients, there are three that the node makes itself: a merge, a tick of a timer, and
 // a choice of replicas.
-import type { Caller, ClientRequest, Key, NodeId, Timer } from '@halley/model'
+import {
+  type Caller,
+  type ClientRequest,
+  isOrdered,
+  type Key,
+  type NodeId,
+  type Timer
+} from '@halley/model'
 
 /** Replication has found concurrent versions that onMerge can merge. */
 interface MergeRequest {
@@ -80,4 +87,17 @@ export function pinOf(request: TurnRequest): string | undefined {
 /** Whether the event has no client. */
 export function isBackground({ op }: TurnRequest): boolean {
   return op === 'merge' || op === 'tick' || op === 'select'
+}
+
+/** Whether another instance or a query function reads the object (../ordered/reads.ts). */
+export function isRead(request: { readonly op: string; readonly read?: true }): boolean {
+  return request.read === true
+}
+
+/**
+ * Whether the turn reads its object only once, when it has the object's lock. That suits the call
+ * of an ordered object: reading takes no time, and a call always runs a handler.
+ */
+export function readsAtGate({ op, key }: TurnRequest): boolean {
+  return op === 'call' && isOrdered(key)
 }

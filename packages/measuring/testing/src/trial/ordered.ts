@@ -1,5 +1,5 @@
 // Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a
-// node would, with the same messages (dht/objects/src/ordered/rules.ts).
+// node would, with the same messages (ordered/order/src/events/rules.ts).
 
 import {
   decodedRow,
@@ -16,14 +16,8 @@ import {
   ModelError,
   NO_ATTACHMENTS
 } from '@halley/model'
-import {
-  LOCAL_WITHHELD,
-  NO_CALLS,
-  NO_LOCAL,
-  ONLY_ORDERED,
-  replicaRefusal,
-  sendsOf
-} from '@halley/objects'
+import { LOCAL_WITHHELD, NO_CALLS } from '@halley/objects'
+import { NO_LOCAL, ONLY_ORDERED, replicaRefusal, sendsOf } from '@halley/order'
 import type { Failed, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Ended, isRead, NO_READS } from './network.ts'
 

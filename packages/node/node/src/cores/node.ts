@@ -61,6 +61,7 @@ import {
   type Electorate,
   groupOf,
   type IndexCatalog,
+  ORDERED_RULES,
   type Order,
   type OrderDisk
 } from '@halley/order'
@@ -304,6 +305,7 @@ export class Node {
       isClockBeingChecked: () => this.peers.clocks.isBeingChecked(this.#now),
       classOf: init.classOf,
       classGuard: init.classGuard,
+      orderedRules: ORDERED_RULES,
       isSigned: verifier?.isSigned,
       hasSuccessor: (list, n) => hasSuccessor(parts, list.slice(0, Math.min(n, options.quorum.n))),
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),

@@ -22,15 +22,18 @@ import {
   orderedKey
 } from '@halley/model'
 import type { ObjectsEffect } from '@halley/objects'
-import { type ReadTarget, requestOfRead, versionToRetry } from '@halley/objects'
 import {
+  answerOfRead,
   type CreationFacts,
   type Electorate,
   failuresSurvived,
   type IndexCatalog,
   type Order,
   type OrderDisk,
-  type OrderedEvent
+  type OrderedEvent,
+  type ReadTarget,
+  requestOfRead,
+  versionToRetry
 } from '@halley/order'
 import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
 import type { Parts } from '@halley/request-path'
@@ -325,7 +328,7 @@ export class Ordered {
   #readInstance({ turn, key, read }: ObjectsEffect & { type: 'readInstance' }): void {
     const { self, objects, now } = this.#init
     const done = (response: ClientResponse): void =>
-      objects.instanceRead(turn, read.id, response, now())
+      objects.instanceRead(turn, read.id, answerOfRead(read, response), now())
     const ask = (target: ReadTarget): void =>
       void this.needed.request(
         requestOfRead(read, target),

@@ -1,5 +1,5 @@
 // Follows what a watched method or query function has read of other instances
-// (dht/objects/src/ordered/read-requests.ts). The watcher's node watches each read like any method,
+// (ordered/order/src/events/reads.ts). The watcher's node watches each read like any method,
 // and runs the reader again when one gives another result than the reader has seen.
 
 import { HalleyError, type MethodChange, readsThrough } from '@halley/local-client'
@@ -13,13 +13,7 @@ import {
   type SeenRead
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import {
-  READ_STEPS,
-  type ReadTarget,
-  requestOfRead,
-  seenRead,
-  versionToRetry
-} from '@halley/objects'
+import { READ_STEPS, type ReadTarget, requestOfRead, seenRead, versionToRetry } from '@halley/order'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { latestOf, targetOf } from '../classes/record.ts'

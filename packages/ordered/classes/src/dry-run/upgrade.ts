@@ -21,7 +21,6 @@ import {
   stubOf
 } from '@halley/model'
 import {
-  checkSends,
   checkTimers,
   EARLY_READ,
   type Invocation,
@@ -34,6 +33,7 @@ import {
   type TimerAction,
   withRecordedChanges
 } from '@halley/objects'
+import { checkSends } from '@halley/order'
 import type { StoredVersion } from '../classes/parts.ts'
 import type { SourceParts } from '../classes/sources.ts'
 

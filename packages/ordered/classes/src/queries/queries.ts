@@ -36,14 +36,8 @@ import {
   type Value
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import {
-  nestedRead,
-  OPEN_NETWORK,
-  type ReadCall,
-  resultOfRead,
-  seenRead,
-  usageOfRead
-} from '@halley/objects'
+import { nestedRead, OPEN_NETWORK, type ReadCall } from '@halley/objects'
+import { answerOfRead } from '@halley/order'
 import { type InstanceReads, isSameError, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
 import { type Catalog, usable } from '../classes/catalog.ts'
@@ -289,10 +283,10 @@ export class Queries {
     const object = keyOf(reader.className)
     if (call.type === 'object') {
       const response = await this.#reads.read(call, object)
-      host.charge(priceOfWork(usageOfRead(response)))
-      const result = resultOfRead(call, response)
+      const { result, usage, seen } = answerOfRead(call, response)
+      host.charge(priceOfWork(usage))
       if ('code' in result) return { outage: errorOf(result) }
-      host.onRead?.(seenRead(call, response))
+      host.onRead?.(seen())
       return { result }
     }
     const asked = {

@@ -16,7 +16,7 @@
 import { HalleyError } from '@halley/local-client'
 import { type ClassVersion, hasReads, meaningOf, type SeenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import { seenRead } from '@halley/objects'
+import { seenRead } from '@halley/order'
 import type { Reader } from '../calls/reads.ts'
 import { takesCalls, targetOf } from '../classes/record.ts'
 import type { Connection } from './connection.ts'

@@ -17,14 +17,8 @@ import {
   VALUE_BYTES,
   withinSize
 } from '@halley/model'
-import {
-  type Invocation,
-  type LateReply,
-  type Outcome,
-  type Succeeded,
-  sendsOf,
-  type TimerAction
-} from '@halley/objects'
+import type { Invocation, LateReply, Outcome, Succeeded, TimerAction } from '@halley/objects'
+import { sendsOf } from '@halley/order'
 import type { Action, Failed, Finished, Stored } from '@halley/sandbox'
 
 /** The outcome with encoded values, or a failure if one cannot be encoded. */

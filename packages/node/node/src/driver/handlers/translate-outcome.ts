@@ -12,11 +12,11 @@ import { meaningOf } from '@halley/model'
 import {
   type Invocation,
   LOCAL_WITHHELD,
-  NO_LOCAL,
   type Outcome,
   type Waiting,
   willBeRerun
 } from '@halley/objects'
+import { NO_LOCAL } from '@halley/order'
 import type {
   Action,
   Finished,

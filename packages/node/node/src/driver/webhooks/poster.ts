@@ -16,8 +16,7 @@ import {
   SEND_BYTES,
   unlessInvalid
 } from '@halley/model'
-import { urlOf } from '@halley/objects'
-import { baseOf, type DestinationUrls, route } from '@halley/order'
+import { baseOf, type DestinationUrls, route, urlOf } from '@halley/order'
 import type { HttpRequest, ResponseEvent, Webhook, WebhookResult } from '../../cores/index.ts'
 import type { Resolve } from './addresses.ts'
 import type { Destination, Destinations } from './destinations.ts'

@@ -4,7 +4,7 @@ import { unescape as percentDecoded } from 'node:querystring'
 import { test } from 'node:test'
 import { fullyDecoded } from '@halley/basics'
 import * as fc from 'fast-check'
-import { pathFault, urlOf } from '../../src/ordered/webhook-path.ts'
+import { pathFault, urlOf } from '../src/outbox/webhook-path.ts'
 
 const DESTINATION = new URL('https://shop.test/v1/hooks?key=k')
 

@@ -1,15 +1,28 @@
 // The extra rules for events of an ordered object. It has one version, and every member of its Raft
 // group must be able to continue from the log alone. So this file refuses whatever would create
-// siblings, keep state at one node (`local`), or make a network call from an event that may still
-// be discarded. Each error names an alternative.
+// siblings, or keep state at one node (`local`). Each error names an alternative.
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
-import { SELECT_HANDLER } from '../events/timers.ts'
-import { LOCAL_WITHHELD, type Outcome } from '../handlers/invocation.ts'
-import type { EventFacts, Step } from '../steps/step.ts'
-import type { TurnRequest } from '../turns/turn-request.ts'
+import {
+  type EventFacts,
+  LOCAL_WITHHELD,
+  type OrderedRules,
+  type Outcome,
+  SELECT_HANDLER,
+  type Step,
+  type TurnRequest
+} from '@halley/objects'
+import { checkSends, sendingOf } from './sending.ts'
+
+/** The node gives these to the objects core, which runs the events. */
+export const ORDERED_RULES: OrderedRules = {
+  step: orderedStep,
+  checkOutcome: (event, invocation, outcome, destinations) =>
+    checkSends(event, invocation, withoutLocal(event.request, outcome), destinations),
+  sendingOf
+}
 
 /** The step that `decide` finds for an ordered object. */
-export function orderedStep(facts: EventFacts, decide: (facts: EventFacts) => Step): Step {
+function orderedStep(facts: EventFacts, decide: (facts: EventFacts) => Step): Step {
   const { request, record, live } = facts
   const refusal = requestRefusal(facts)
   if (refusal !== undefined) return { do: 'fail', failure: refusal }
@@ -65,17 +78,13 @@ export function replicaRefusal(
 }
 
 /** The outcome, with the reason if its handler used `local` in an ordered object. */
-export function withoutLocal({ key }: TurnRequest, outcome: Outcome): Outcome {
+function withoutLocal({ key }: TurnRequest, outcome: Outcome): Outcome {
   if (outcome.ok || outcome.failure.code !== LOCAL_WITHHELD || !isOrdered(key)) return outcome
   return { ...outcome, failure: NO_LOCAL }
 }
 
 export const NO_LOCAL = unsupported(
   'has no `local`, because the next leader would not have it. Keep the data in `this`'
-)
-
-export const NO_CALLS = unsupported(
-  'cannot use comet.get, put, delete or lookup, because its event may still be discarded. Send a message with comet.send, read an instance of a class with comet.object, or let the client make the call'
 )
 
 export const SEVERAL_VERSIONS = unsupported(
