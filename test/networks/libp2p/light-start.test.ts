@@ -106,7 +106,7 @@ test('a visiting node learns of the groups of its network without a request', as
 test('if Raft cannot be loaded, each request that needs it says so, and the next one tries again', async (t) => {
   const { result } = await visit(
     await startHome(t),
-    `missing = '/raft'
+    `missing = '/order/core'
     const why = ({ code, message }) => \`\${code}: \${message}\`
     const watched = node.ordered.watch('seat').next().then(({ value }) => why(value.error), why)
     const reasons = await Promise.all([node.ordered.get('seat').catch(why), node.ordered.groups().catch(why), watched])
