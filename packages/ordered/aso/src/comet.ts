@@ -97,7 +97,8 @@ export interface Comet {
    * does not exist. This requires code that an operator has signed.
    */
   put(key: string, data: unknown): Promise<unknown>
-  // Before the overload above, this one would also take the calls whose key has the type `any`.
+  // This overload has to follow the one above. Otherwise it would also match the calls whose key
+  // has the type `any`.
   /** `put(this, nodes)` stores extra copies of this object on the given nodes. */
   put(object: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /**

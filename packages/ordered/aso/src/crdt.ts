@@ -1,6 +1,6 @@
-// The types of fields that merge by themselves, as TypeScript and Node.js see them. A bundle gets
-// the sandbox's instead (sandbox/src/guest/crdt). Here each function returns the field's initial
-// value, which is also what gives the field its type.
+// `crdt`, with which authors declare fields that merge without an onMerge, as TypeScript and
+// Node.js see it. A bundle gets the sandbox's implementation instead (sandbox/src/guest/crdt). Here
+// each function only returns the field's initial value, which also gives the field its type.
 
 /** An element of a `crdt.set()`, or a key of a `crdt.map()`. */
 export type CrdtKey = string | number | bigint | boolean | null

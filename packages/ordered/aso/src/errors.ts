@@ -52,8 +52,8 @@ export function mistakeAt(place: Required<Place>, message: string, cause?: unkno
 }
 
 /**
- * For `catch`: ignores a file that cannot be read or parsed. The bundler reports it if the code
- * needs more of it than types.
+ * For `catch`: ignores the error of a file that cannot be read or parsed. If the code imports more
+ * than types from that file, the bundler reports the error later.
  */
 export function unlessFaulty(error: unknown): undefined {
   if (!(error instanceof SourceError)) throw error

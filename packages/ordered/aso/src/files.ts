@@ -13,7 +13,8 @@ export async function readSource(path: string): Promise<string> {
       error
     )
   })
-  // An installed package may have a NUL in a string.
+  // A NUL character makes an author's file count as binary. An installed package may have one in a
+  // string.
   const text = packageOf(path) === undefined ? decodeText(bytes) : decodeUtf8(bytes)
   if (text !== undefined) return text
   throw new SourceError('CODE_INVALID', `${path} ${NOT_UTF8}`)

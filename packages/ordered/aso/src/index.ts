@@ -1,5 +1,5 @@
-// @halley/aso: the types for writing active objects in TypeScript, and the reader of their source
-//   files. ASO stands for "active storage object", the name in the Comet paper.
+// The package `@halley/aso`: the types for writing active objects in TypeScript, and the reader of
+// their source files. ASO stands for "active storage object", the name in the Comet paper.
 export type * from './comet.ts'
 export { type Crdt, type CrdtKey, crdt } from './crdt.ts'
 export { SourceError, type SourceErrorCode } from './errors.ts'

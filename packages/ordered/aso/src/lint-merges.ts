@@ -1,6 +1,7 @@
-// The warnings about an onMerge. It first runs after a partition, so without them its author would
-// hear of a mistake months later. The linter makes these checks for a single object (lint.ts), and
-// the bundler for an always-writable class.
+// Finds mistakes in an onMerge: calls that fail in a merge, and timers that it does not restore. An
+// onMerge first runs after a partition, so without these warnings its author would hear of a
+// mistake months later. The linter makes these checks for a single object (lint.ts), and the
+// bundler for an always-writable class (bundle/merges.ts).
 import type { Node } from '@babel/types'
 import type { Calls, GlobalCall } from './syntax/calls.ts'
 
@@ -34,6 +35,7 @@ const IMPURE: readonly (readonly [path: RegExp, advice: string])[] = [
 const NAME_CHARACTERS = 64
 
 /**
+ * The warnings about the object's onMerge. There are none if it does not merge.
  * @param merges whether the object merges although its source may show no onMerge, as with crdt
  *   fields
  */
@@ -43,7 +45,8 @@ export function mergeFindings(calls: Calls, merges: boolean): MergeFinding[] {
   const ofMerge = calls.madeBy(['onMerge'])
   const findings = ofMerge.flatMap((call) => impurity(call, calls) ?? [])
   if (ofMerge.some(({ path }) => path === 'comet.setTimer')) return findings
-  // onPut runs before there are two sides.
+  // A timer that onPut clears is harmless: onPut runs before the object can have concurrent
+  // versions.
   const later = methods.filter((name) => name !== 'onPut')
   const clearing = calls.madeBy(later).find(({ path }) => path === 'comet.clearTimer')
   return clearing === undefined
@@ -62,6 +65,7 @@ function impurity(call: GlobalCall, calls: Calls): MergeFinding | undefined {
   return { message, at: call.at }
 }
 
+/** If the call fails in a merge: its name for the message, and advice. Otherwise undefined. */
 function describeImpure(
   { path, at, operands }: GlobalCall,
   calls: Calls
@@ -80,7 +84,10 @@ function describeImpure(
     : undefined
 }
 
-/** The option of a timer that counts from now, which a merge does not know. */
+/**
+ * Names the option of a timer that counts from the current time, which a merge cannot read.
+ * Undefined if there is none.
+ */
 function relativeOptionIn(options: Node, calls: Calls): string | undefined {
   const keys = calls.keysOf(options)
   if (keys?.has('after')) return '`after`'

@@ -1,10 +1,5 @@
-// A linter for the code of objects: finds code that runs, but does not do what it seems to.
-//
-// The checks are static, so they cover all handlers, including untried ones. They miss what only a
-// run can show, so they only warn, and never refuse code.
-//
-// Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask
-// about one function or class is worked out once.
+// Nodes lint the code of strangers, so the work has to be linear in the size of the code. Facts
+// about a function or a class are therefore computed once, and cached.
 import type { Node } from '@babel/types'
 import { isNearMiss, nearestName } from '@halley/basics/spelling'
 import { hasIntl } from '@halley/model'
@@ -49,10 +44,11 @@ const TOO_DEEP: Finding = {
 }
 
 /**
+ * Lints the code of one object, and returns the warnings in the order of their positions.
  * @param handlers the names that loading the code has found, which include those that the syntax
  *   does not show
- * @param withSiblings adds the warning about siblings, for a caller that knows how the object is
- *   stored
+ * @param withSiblings adds the warning about a counter whose concurrent versions would conflict
+ *   (`unmergedCounter`), for a caller that knows how the object is stored
  */
 export function warningsOf(
   code: string,
@@ -120,9 +116,9 @@ class ObjectModule {
   readonly scopes: Scopes
   /** The expression after `export default`. */
   readonly exported: Node
-  /** The properties of the object literal that it stands for, by name. */
+  /** The properties of the object literal that `exported` refers to, by name. */
   readonly members: ReadonlyMap<string, Node>
-  /** What these properties stand for. */
+  /** The values of those properties, such as the functions of the handlers. */
   readonly #values: ReadonlySet<Node | undefined>
   readonly #object: Node
   readonly #code: string
@@ -168,8 +164,8 @@ class ObjectModule {
   }
 
   /**
-   * The expression, function or class that a name or a property stands for. Anything else stands
-   * for itself.
+   * The expression, function or class that a variable or a property refers to. Any other node is
+   * returned as it is.
    */
   resolve(node: Node, depth = 0): Node {
     const next = node.type === 'ObjectProperty' ? node.value : this.initialiserOf(node)
@@ -181,6 +177,9 @@ class ObjectModule {
     return this.#object.type === 'ObjectExpression' && this.resolve(variable) === this.#object
   }
 
+  /**
+   * Whether the expression is the object's state: its variable, or `this` in one of its methods.
+   */
   isState(root: Node | undefined): boolean {
     if (root?.type !== 'ThisExpression') return root !== undefined && this.isObject(root)
     return this.#values.has(this.receiverOf(root))
@@ -258,7 +257,10 @@ function methodCall(
   return { object: node.callee.object, method, operands: node.arguments }
 }
 
-/** The sandbox refuses changes to the author's variables, but cannot tell whose a global is. */
+/**
+ * Finds a handler that changes `globalThis`. The sandbox refuses changes to the author's module
+ * variables, but cannot tell whether the author or a package has changed a global.
+ */
 function changedGlobals(module: ObjectModule): Finding[] {
   const at = module.nodes.find((node) => {
     const changed = module.changedBy(node)
@@ -269,6 +271,7 @@ function changedGlobals(module: ObjectModule): Finding[] {
   return at === undefined ? [] : [{ message, at }]
 }
 
+/** Finds the methods that are written as arrow functions and use `this`. */
 function arrowsWithThis(module: ObjectModule): Finding[] {
   const thisIn = memoized((arrow) =>
     descendantsOf(arrow).find((node) => node.type === 'ThisExpression' && !module.receiverOf(node))
@@ -340,6 +343,7 @@ function nodesRunByGet(module: ObjectModule): Node[] {
   return nodes
 }
 
+/** Finds a locale or options that are passed to a method such as `toLocaleString`. */
 function localeArguments({ nodes }: ObjectModule): Finding[] {
   return nodes.flatMap((node) => {
     const { method = '', operands = [] } = methodCall(node) ?? {}
@@ -354,7 +358,10 @@ function localeArguments({ nodes }: ObjectModule): Finding[] {
 const WEB_GLOBAL =
   /^(?:[A-Z]|(?:crypto|performance|console|atob|btoa|structuredClone|queueMicrotask|comet|local)$)/
 
-/** Finds `self` where Lua has it. In JavaScript it is the global scope, or is not defined. */
+/**
+ * Finds `self` used for the object, as in the Lua programs of the Comet paper. In JavaScript it is
+ * the global scope, or is not defined.
+ */
 function selfForThis(module: ObjectModule): Finding[] {
   const at = module.nodes.find((node) => {
     if (!module.isGlobal(node, 'self') || module.methodAround(node) === undefined) return false
@@ -389,7 +396,8 @@ function destructuredBy(node: Node): string[] {
 const MAX_UNKNOWN_MEMBERS = 20
 
 /**
- * Names that the code takes from `comet`, which lacks them. In a timer, nobody would see the error.
+ * Finds the members that the code reads from `comet`, but that `comet` lacks. If that happened in a
+ * timer, nobody would see the error.
  */
 function unknownMembers(module: ObjectModule): Finding[] {
   const { scopes } = module
@@ -425,6 +433,7 @@ function unknownMembers(module: ObjectModule): Finding[] {
   })
 }
 
+/** The kinds of syntax that test whether their operand exists, as in `comet.x?.()`. */
 const TESTS: ReadonlySet<string | undefined> = new Set([
   'UnaryExpression',
   'LogicalExpression',
@@ -441,15 +450,15 @@ function faultyMerge({ scopes, exported }: ObjectModule, merges: boolean): Findi
 }
 
 /**
- * Finds a counter of gets that has no crdt type, in an object without an onMerge. Mere reads on
- * both sides of a partition then conflict.
+ * Finds a counter that onGet changes, if it has no `crdt` type and the object has no onMerge. Gets
+ * on both sides of a network partition would then create versions that conflict.
  */
 function unmergedCounter(module: ObjectModule): Finding[] {
   const mentions = (name: string) => module.nodes.some((node) => lastNameIn(node) === name)
   if (mentions('onMerge')) return []
   const hasTypes = mentions('crdt')
-  // A type may come from any expression, so beside types only a field such as `n: 0` is known to
-  // have none.
+  // If the code uses `crdt` at all, any expression may yield one of its types. Only a field with a
+  // number literal, such as `n: 0`, is then known to have none.
   const isUntyped = (target: Node | undefined): boolean => {
     if (!hasTypes) return true
     const isField = target !== undefined && isMember(target) && module.isState(target.object)
@@ -467,7 +476,8 @@ function unmergedCounter(module: ObjectModule): Finding[] {
     )
     return terms.some((term) => module.text(term) === module.text(left))
   }
-  // A counter that is compared with a limit, as in `++this.reads >= 3`, stops there.
+  // A counter that is compared with a limit, as in `++this.reads >= 3`, stops at that limit, and is
+  // not reported.
   const hasLimit = (node: Node): boolean => {
     const parent = module.scopes.parentOf(node)
     return parent?.type === 'BinaryExpression' && /^[<>]=?$/.test(parent.operator)

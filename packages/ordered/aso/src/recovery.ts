@@ -1,14 +1,14 @@
 // The table that says how a client's room, watch or hook recovers from an error
-// (docs/build/client.md). It builds on retries.ts, which is about single requests. Web pages load
-// this file.
+// (docs/build/client.md). It builds on the model's retries.ts, which is about single requests. Web
+// pages load this file.
 //
 // Every error code maps to a kind of recovery. An unlisted code of Halley's counts as `repair`, so
 // a new code cannot stop a page for good.
 import { backoffMs, type Cause, causeOf } from '@halley/model/retries'
 
 /**
- * What has to happen before another attempt can succeed, and the longest pause between attempts, in
- * milliseconds.
+ * The kinds of recovery. Each comment says what has to happen before another attempt can succeed.
+ * Each value is the longest pause between attempts, in milliseconds.
  */
 const PAUSES_MS = {
   /** Nothing: a node has failed, and the next one may work. */
@@ -19,7 +19,7 @@ const PAUSES_MS = {
   login: 5_000,
   /** A deploy corrects the class, or the page. */
   repair: 5_000,
-  /** The class or the operator has refused this caller on purpose, and changes that decision. */
+  /** The class or the operator, who has refused this caller on purpose, changes that decision. */
   consent: 15_000,
   /** Only the application may ask for another attempt. */
   never: Number.POSITIVE_INFINITY
@@ -90,6 +90,7 @@ const IN_METHODS = new Map<string, Recovery>([
 export const VOLATILE_CLAIMS =
   /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
 
+/** The parts of an error that decide its recovery. `details.method` is set if a method threw it. */
 export interface Failed {
   readonly code?: string | undefined
   readonly details?: Readonly<Record<string, unknown>> | undefined

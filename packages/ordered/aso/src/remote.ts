@@ -80,6 +80,7 @@ type OrNull<T> = T extends undefined ? null : T
 // biome-ignore lint/suspicious/noExplicitAny: stands for any function
 type Method = (...args: any[]) => unknown
 
+/** The names that clients cannot call. */
 type Hidden =
   | `_${string}`
   | `on${'Put' | 'Update' | 'Upgrade' | 'Get' | 'Delete' | 'Timer' | 'Merge' | 'Message' | 'Answer'}`
@@ -106,6 +107,9 @@ export interface Origin {
   readonly names: readonly string[]
 }
 
+/**
+ * Returns a proxy whose every property is a method that calls the instance through the transport.
+ */
 export function remote<T>({ call, watch }: Transport, origin?: Origin): Remote<T> {
   const get = (target: object, name: string | symbol): unknown => {
     if (typeof name !== 'string' || name in target || NOT_METHODS.some((one) => one === name))

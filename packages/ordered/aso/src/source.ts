@@ -39,6 +39,7 @@ export async function readObject(file: string | URL, options: ReadOptions = {}):
   return scriptOf(text, path)
 }
 
+/** A quick test that avoids loading the parser for most plain objects. */
 const MAY_NEED_BUNDLING =
   /\b(?:import(?!\s+type\s*\{)|class|async)\b|\bexport\s*[{*]|Intl|subtle|toLocale|localeCompare/
 

@@ -9,7 +9,10 @@ import { propertyOf, walk } from '../syntax/tree.ts'
 export const AWAITED_SEND =
   'a send returns nothing, so awaiting it gives undefined: a method is a transaction, and the answer goes to onAnswer. Read it there, or wait for the answer in a workflow (docs/build/workflows.md)'
 
-/** @param program a bundle, in which `comet` may have a number after its name */
+/**
+ * Returns the `await` expressions whose operand is a send and whose value is used.
+ * @param program the syntax tree of a bundle, in which esbuild may have renamed `comet` to `comet2`
+ */
 export function awaitedSends(program: Node): Node[] {
   const awaited: (Node & { type: 'AwaitExpression' })[] = []
   const unused = new Set<Node | null | undefined>()
@@ -56,6 +59,7 @@ function droppedParts(node: Node, isDropped: boolean): (Node | null | undefined)
   }
 }
 
+/** Whether the node is a call of `comet.METHOD`. */
 function isCallOf(node: Node | null | undefined, method: string): boolean {
   if (node?.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return false
   return /^comet\d*$/.test(nameOf(node.callee.object)) && propertyOf(node.callee) === method

@@ -1,17 +1,18 @@
-// Bundles an object's files and packages into one module, with esbuild.
+// Bundles an object's files and packages into one module, with esbuild. `readObject` (../source.ts)
+// calls it. The "author" is the user who wrote the object. A bundle has these lines:
 //
 //   // halley bundle of class Seats       the header (packages/dht/model/src/record/bundle.ts)
 //   var Seats=class{…};export{…};         the code, with its names but without spaces
-//   // halley rules: 2                    the revision of the sandbox's rules, if it has the next
-//                                         line (sandbox/src/rules.ts)
-//   // halley globals: intl               the globals that it asks the sandbox for, if any
-//   // halley warning: …                  what a deploy reports, if anything
-//   //# sourceMappingURL=data:…           the places in the author's files, for errors
+//   // halley rules: 2                    the revision of the sandbox's rules, present only
+//                                         together with the next line (sandbox/src/rules.ts)
+//   // halley globals: intl               the optional globals that the code needs, if any
+//   // halley warning: …                  a warning for the deploy to report, if any
+//   //# sourceMappingURL=data:…           the positions in the author's files, for errors
 //
-// The bundle is the same in every folder, because hashes identify code. esbuild derives names from
-// paths, and settings from the tsconfig.json and package.json above a file. So the author's files
-// are in a namespace of their own, under relative names, and get only the settings that change
-// their meaning (typescript.ts).
+// The same source has to give the same bundle in every folder, because code is identified by its
+// hash. But esbuild derives names from paths, and settings from the tsconfig.json and package.json
+// above a file. So the author's files are loaded in an esbuild namespace of their own, under
+// relative names, and get only the settings that change their meaning (typescript.ts).
 
 import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
@@ -73,8 +74,12 @@ interface Built {
 }
 
 /**
- * Builds the `full` bundle, with the imports that only `verbatimModuleSyntax` keeps, and if there
- * are any also a `lean` one without them.
+ * Returns the bundle of a main file with the given text.
+ *
+ * The first build (`full`) includes the imports that only `verbatimModuleSyntax` keeps
+ * (typescript.ts). If there are such imports, a second build (`lean`) omits them. The lean bundle
+ * is used if the full one fails to build, or if both have the same code.
+ * @param onImport is called with the path of each of the author's files that is read
  * @throws SourceError
  */
 export async function bundle(
@@ -137,8 +142,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     loadSources(bundler, sources, isVerbatim)
     choosePackageBuilds(bundler)
   }
-  // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one
-  // refers to.
+  // esbuild finds the `paths` of the nearest tsconfig.json by itself, but does not follow its
+  // `references`. So a config that was found through a reference is passed explicitly.
   const tsconfig = (await tsconfigOf(sources, sources.main))?.path
   const { outputFiles } = await build({
     ...OUTPUT,
@@ -180,8 +185,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     sourcemap: 'external'
   })
   // The groups of optional globals, such as `intl`, for the line `halley globals`. `reads` lets a
-  // class read other instances. `dom` marks the bundles whose signals follow the standard
-  // (dht/model/src/old-data/meaning.ts).
+  // class read other instances. `dom` tells nodes that the bundle's `AbortSignal` follows the DOM
+  // standard (dht/model/src/old-data/meaning.ts).
   const groups = groupsIn(program)
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   if (isWorkflow || groups.includes('events')) groups.push('dom')
@@ -192,7 +197,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   return { className, code: withRules(code + lastLines, rules), map }
 }
 
-/** A file of ../guest, as a statement on one line. */
+/** A file of ../guest with its imports, minified to one line that runs in front of the bundle. */
 async function preludeOf(file: string): Promise<string> {
   const { code } = await transform(`(${linkScript(file, readGuestFile)})()`, {
     minifyWhitespace: true
@@ -201,15 +206,18 @@ async function preludeOf(file: string): Promise<string> {
 }
 
 /**
- * The function around a CommonJS or lazily loaded module is named after its path, which depends on
- * where packages are installed.
+ * Matches the start of the path in the name of a wrapper, the function that esbuild puts around a
+ * CommonJS or lazily loaded module. That part is removed, because it depends on where packages are
+ * installed.
  */
 const WRAPPER_NAME = /(?<=__(?:commonJS|esm)\(\{\n)( +(?:async )?)"[^"\n]*node_modules\//g
 
 /**
- * The default import of a CommonJS module with `__esModule` is `module.exports` in Node.js, and
- * `exports.default` in bundlers. Programs are written for either. A module without
- * `exports.default`, and a program that reads `.default` itself, can only mean the first.
+ * Edits esbuild's output so that a default import of CommonJS works in both of its usual meanings.
+ *
+ * If the module sets `__esModule`, the import is `module.exports` in Node.js, but `exports.default`
+ * in bundlers. Programs are written for either. The meaning of Node.js is chosen if the module has
+ * no `exports.default`, or if the program reads `.default` of the import itself.
  */
 function withNodeDefaults(code: string): string {
   return code
@@ -220,8 +228,8 @@ function withNodeDefaults(code: string): string {
 }
 
 /**
- * A workflow's `comet` has no `id`. So a bundle that reads it from the imported `comet` gets a
- * getter.
+ * Adds a getter for `comet.id` to the bundle of a workflow that reads it from the imported `comet`.
+ * The `comet` that the sandbox gives to workflows has no `id`.
  */
 function withCometId(code: string): string {
   const getter =
@@ -249,11 +257,12 @@ const PRELUDES = [
   )
 ] as const
 
+/** The file name of a source in esbuild's output, or undefined if the file is not the author's. */
 function ownName(source: string): string | undefined {
   return source.startsWith(`${OWN}:`) ? source.slice(OWN.length + 1) : undefined
 }
 
-/** The file of a package is named from the package on, wherever that is installed. */
+/** The name of a source in messages. For a package, the path begins at the package's name. */
 function fileName(source: string): string {
   return ownName(source) ?? source.replace(/^.*node_modules\//, '')
 }
@@ -278,10 +287,12 @@ function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<
   })
 }
 
+/** The text of `host.js`, from which the files of ../guest import their constants. */
 const HOST_MODULE = Object.entries(GUEST_CONSTANTS)
   .map(([name, value]) => `export const ${name} = ${JSON.stringify(value)}`)
   .join('\n')
 
+/** Fills `sources.importers`, so that an error can name the package to replace (`importerOf`). */
 function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
   bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
     const name = packageOf(`node_modules/${path}`) ?? ''
@@ -291,6 +302,10 @@ function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
   })
 }
 
+/**
+ * Resolves the author's files into the namespace OWN, and loads them with the compilers' edits and
+ * the settings of tsconfig.json. A package's file is loaded here only if it was edited.
+ */
 function loadSources(bundler: PluginBuild, sources: Sources, isVerbatim: boolean): void {
   const own = (path: string) => ({ path: sources.nameOf(path), namespace: OWN })
   const rewritten = (path: string, source: string) => {
@@ -320,6 +335,7 @@ function loadSources(bundler: PluginBuild, sources: Sources, isVerbatim: boolean
   })
 }
 
+/** Adds `import "module";` for each import that only `verbatimModuleSyntax` keeps. */
 async function keepImports(sources: Sources, path: string): Promise<void> {
   for (const { from, at } of await verbatimImports(sources, path)) {
     const text = sources.rewritten.get(path) ?? new MagicString(await sources.text(path))
@@ -333,6 +349,7 @@ function loaderOf(path: string): Loader {
   return /\.json$/i.test(path) ? 'json' : 'js'
 }
 
+/** For `catch`: throws esbuild's first error as a SourceError, and any other error as it is. */
 function explained(error: BuildFailure, sources?: Sources): never {
   throw error.errors?.[0] === undefined ? error : explain(error.errors[0], sources)
 }

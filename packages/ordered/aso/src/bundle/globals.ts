@@ -12,7 +12,7 @@ import { lastNameIn, walk } from '../syntax/tree.ts'
 export const LOCALE_METHODS =
   /^(?:localeCompare|toLocale(?:(?:Date|Time)?String|(?:Lower|Upper)Case))$/
 
-/** The groups, with the globals and the methods that each provides. */
+/** The optional globals come in groups. Each has patterns for its globals and its methods. */
 const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegExp]>> = {
   intl: [/^Intl$/, LOCALE_METHODS],
   random: [/^crypto$/],
@@ -29,15 +29,15 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
 }
 
 /**
- * Packages test whether these globals exist, and would behave differently if they appeared. So only
- * two kinds of bundle get them: workflows, and classes with `http`.
- * They are recognised by the symbols `halley.run` and `halley.http`.
+ * The globals of `fetch` and streams. Only workflows and classes with `static http` get them,
+ * because packages test whether they exist, and would behave differently if they appeared.
+ * `groupsIn` recognises those two kinds of bundle by the symbols `halley.run` and `halley.http`.
  */
 const WEB =
   /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream|(?:ByteLength|Count)QueuingStrategy)$/
 const WEB_GROUPS = ['events', 'encoding', 'url', 'streams', 'blob', 'http', 'fetch']
 
-/** Whether the code takes `object` or `queries` from `comet`. */
+/** Whether the code uses `comet.object` or `comet.queries`, which read other instances. */
 export function takesReads(program: Node): boolean {
   return takes(program, READS)
 }
@@ -63,9 +63,12 @@ function takes(program: Node, names: RegExp): boolean {
 }
 
 /**
+ * Finds the members of `comet` that the code may use without the bundler noticing.
+ *
  * `comet.cached`, `comet.object` and `comet.queries` work only if the bundler sees the code read
- * them from `comet`. This finds those that the code may use without being seen: it passes `comet`
- * on, and uses a property of that name. `places` is where it passes `comet` on.
+ * them from `comet`. It cannot see that in `wrap(comet).cached(…)`. So a member is reported if the
+ * code passes `comet` on, and uses a property of that name elsewhere. `places` are the expressions
+ * that pass `comet` on.
  */
 export function unseenMembers(program: Node): {
   readonly names: string[]
@@ -97,7 +100,7 @@ export function isRemoteMaker(node: Node): boolean {
   )
 }
 
-/** esbuild appends a number to a name that is declared twice. */
+/** Matches `comet2` as well, because esbuild appends a number to a name that is declared twice. */
 const COMET = /^comet\d*$/
 const READS = /^(?:object|queries)$/
 

@@ -20,7 +20,8 @@ export function classMergeWarnings(program: Node, sections: readonly Section[]):
       : []
   )
   if (exported === undefined) throw new Error('the entry of the bundle adapts no class')
-  // A package often has a branch with the clock that its caller never takes.
+  // Findings inside packages are dropped. A package often reads the clock in a branch that its
+  // caller never takes.
   const packages = sections.filter(({ source }) => packageOf(source) !== undefined)
   return mergeFindings(new Calls(new Scopes(program), exported), hasCrdtFields)
     .filter(({ at }) => !packages.some(({ statement }) => isWithin(at, statement)))

@@ -35,7 +35,7 @@ export class Module {
     )
   }
 
-  /** The class or the import behind an export. */
+  /** The class or the import that the export of this name refers to. */
   exported(name: string): Binding | undefined {
     for (const node of this.statements) {
       if (node.type === 'ExportDefaultDeclaration' && name === 'default')
@@ -52,7 +52,7 @@ export class Module {
     return undefined
   }
 
-  /** The class or the import behind an expression at the top level. */
+  /** The class or the import that a top-level expression refers to. */
   binding(typed: Node, seen: ReadonlySet<Node> = new Set()): Binding | undefined {
     const node = withoutTypes(typed)
     if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') return { node }
@@ -86,6 +86,7 @@ export class Module {
     return this.text.slice(start ?? 0, end ?? 0).replace(/\s+/g, ' ')
   }
 
+  /** An error for the author, with the node's file, line and column. */
   mistake({ loc }: Node, message: string): SourceError {
     const place = {
       file: this.name,
@@ -95,7 +96,9 @@ export class Module {
     return mistakeAt(place, message)
   }
 
-  /** The export behind an imported name: `*` for a whole module. */
+  /**
+   * The module and the export that a local name is imported from. `name` is `*` for a namespace.
+   */
   imported(local: string): { readonly from: string; readonly name: string } | undefined {
     for (const node of this.statements) {
       if (node.type !== 'ImportDeclaration') continue
@@ -121,7 +124,7 @@ function statementsOf(text: string, path: string): Statement[] {
   try {
     return parseWith('decorators')
   } catch (error) {
-    // Only experimental decorators may stand before parameters.
+    // Only experimental decorators may decorate parameters.
     if (!/Decorator/.test((error as { reasonCode?: string }).reasonCode ?? '')) throw error
     return parseWith('decorators-legacy')
   }

@@ -1,7 +1,7 @@
-// Keeps the `name` of functions and classes. esbuild renames those that share a name, and a class
-// that refers to itself. Its `keepNames` restores the name of every function, with a call each time
-// that one is created, which would slow methods and enlarge bundles. This file removes the calls
-// that change nothing:
+// Preserves the `name` of functions and classes in a bundle. esbuild renames those that share a
+// name, and a class that refers to itself. Its option `keepNames` restores the names, but with a
+// call of `__name` each time that any function is created. Those calls would slow methods and
+// enlarge bundles, so this file removes the ones that change nothing:
 //
 //   const twice = __name((n) => 2 * n, "twice")             removed
 //   var A = class _A { static { __name(this, "A") } }       kept
@@ -58,6 +58,7 @@ export function withoutNeedlessNames(code: string, program: Node): string {
 
 const HELPER = '__name'
 
+/** The two arguments of `__name(target, name)`, or undefined if the node is no such call. */
 function namingOf(
   node: Node | undefined
 ): { target: Node | undefined; name: Node | undefined } | undefined {
@@ -67,8 +68,8 @@ function namingOf(
 }
 
 /**
- * Whether the node is a call that gives this name. One with a comma is left alone, because the
- * comma marks where the function ends.
+ * Whether the node is a call of `__name` that gives this name. A name with a comma does not count,
+ * because the caller finds the end of the function by the call's last comma.
  */
 function restores(node: Node | undefined, name: string | undefined): boolean {
   const given = namingOf(node)?.name

@@ -1,6 +1,6 @@
 // Checks a finished bundle for the author's code that will not do what it seems to. A condition
 // that is not awaited is an error. An awaited send, `comet` that is passed on, and `import.meta`
-// get warnings. Code that the bundler has dropped as unused does not count.
+// get warnings. Code that the bundler has dropped as unused is not checked.
 
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
@@ -11,7 +11,7 @@ import { unseenMembers } from './globals.ts'
 import type { Sources } from './sources.ts'
 import { UNAWAITED_CHECK, unawaitedChecks } from './unawaited-checks.ts'
 
-/** The properties of `import.meta` that tell where a file is. */
+/** The properties of `import.meta` that reveal where a file is. */
 const PLACES = ['url', 'dirname', 'filename', 'resolve']
 
 const PLACELESS =
@@ -44,7 +44,7 @@ export function checkOutput(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
   )
   /**
-   * Where the node stands in the author's files. Falsy for the code of a package, which gets no
+   * The node's position in the author's files. Falsy for the code of a package, which gets no
    * warning.
    */
   const ownPlace = ({ loc }: Node) => {

@@ -1,6 +1,6 @@
 // Chooses which build of an npm package goes into a bundle. The sandbox is like a web worker: it
-// has web globals, but neither a DOM nor Node's modules. So the choice is the first of these that
-// needs neither: the build for workers, the one for browsers, and the default one.
+// has web globals, but neither a DOM nor Node's modules. So the bundle gets the first of these
+// builds that needs neither: the build for workers, the one for browsers, and the default one.
 //
 // esbuild's `conditions` cannot say this, because the order of a package's `exports` decides among
 // them. So each build is bundled on trial.
@@ -31,9 +31,10 @@ const MISSING_GLOBALS =
 const MARK = '__halley_lacks_'
 const PACKAGE = /^[^./]/
 
-/** Marks a request for esbuild's own resolution, which is that for browsers. */
+/** The `pluginData` of a request that esbuild resolves by itself, which gives the browser build. */
 const AS_FOR_BROWSERS = 'as for browsers'
 
+/** A build of a package that esbuild could bundle. `path` is its entry file. */
 interface Trial {
   readonly path: string
   readonly sideEffects: boolean
@@ -60,8 +61,8 @@ export function choosePackageBuilds(bundler: PluginBuild): void {
 }
 
 /**
- * The text of the package.json above a file. One without a name may only set its folder's module
- * type, so the next one above is appended.
+ * The text of the nearest package.json above a file. If it has no `name`, it may exist only to set
+ * its folder's module type, so the text of the next package.json above is appended.
  */
 async function manifestOf(file: string): Promise<string> {
   const path = nearest(file, 'package.json')
@@ -88,8 +89,9 @@ async function choose(
 }
 
 /**
- * Undefined if the build is missing, or cannot be bundled. The packages that it imports get their
- * own choice.
+ * Bundles one build of a package, to learn whether it uses missing globals. Returns undefined if
+ * the build does not exist, or cannot be bundled. Other packages that it imports are left out,
+ * because their builds are chosen separately.
  */
 async function trial(
   { path: specifier, kind, resolveDir }: OnResolveArgs,

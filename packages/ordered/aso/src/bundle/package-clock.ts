@@ -13,8 +13,8 @@ import type { Section } from './sections.ts'
 const SWITCH = '__halley_starting'
 
 /**
- * Defines the switch that turns the fake clock on and off. A package may keep the fake `Date.now`,
- * so that tells the real time while the switch is off.
+ * A prelude (bundle.ts) that defines the function that turns the fake clock on and off. A package
+ * may keep a reference to the fake `Date.now`, so the fake returns the real time while it is off.
  */
 export const CLOCK_PRELUDE = [
   SWITCH,
@@ -38,7 +38,8 @@ const IMPORT =
   /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\w$]+)\(\)(?:, 1)?\)*;$/
 
 /**
- * Keeps the lines of the code, and the columns of the author's, so that its source map still holds.
+ * Wraps the top-level code of packages in calls that turn the fake clock on and off. The edits keep
+ * all line numbers, and the columns of the author's code, so the source map stays valid.
  */
 export function withPackageClock(
   code: string,

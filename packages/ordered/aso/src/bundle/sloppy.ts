@@ -7,20 +7,22 @@ import { declaredIn, namesIn } from '../syntax/scopes.ts'
 import { childrenOf } from '../syntax/tree.ts'
 import type { Section } from './sections.ts'
 
-/** The nearest function that is no arrow function, and what its code does. */
+/** The enclosing function, not counting arrow functions, and what its code was seen to do. */
 interface Frame {
   /**
    * The names of the parameters. Empty if there is a default, a rest or a pattern, because even
    * sloppy mode does not link those to `arguments`.
    */
   readonly parameters: readonly string[]
-  /** Whether the function is called on the spot, without a `this`. */
+  /**
+   * Whether the function is called immediately, as in `(function () { … })()`, without a `this`.
+   */
   readonly isBare: boolean
   writesParameter?: boolean
   readsArguments?: boolean
 }
 
-/** One message for each file that is concerned. */
+/** Returns one warning for each CommonJS file that relies on sloppy mode. */
 export function sloppyWarnings(
   program: Node,
   sections: readonly Section[],

@@ -5,7 +5,8 @@ import { decode, encode, type SourceMapSegment } from '@jridgewell/sourcemap-cod
 import { packageOf } from '../files.ts'
 
 /**
- * The last line of a bundle, for code that follows a header of one line.
+ * Returns the bundle's last line, a comment with the reduced map. The map is shifted by one line,
+ * for the bundle's header.
  * @param ownName the file name of a source, if it is the author's
  */
 export function inlineMap(map: string, ownName: (source: string) => string | undefined): string {

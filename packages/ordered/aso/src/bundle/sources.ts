@@ -11,14 +11,15 @@ export class Sources {
   /** The absolute path of the main file. */
   readonly main: string
   readonly root: string
-  /** Texts that the bundler takes in place of the files, by path. */
+  /** The files that the compilers have edited, by path. The bundler loads these texts instead. */
   readonly rewritten = new Map<string, MagicString>()
-  /** What a deploy of the bundle reports. Each says what to do. */
+  /** The warnings that a deploy of the bundle reports. Each tells the author what to do. */
   readonly warnings: string[] = []
   /** The running esbuild, which resolves imports. It is set when the build starts. */
   bundler!: PluginBuild
   /**
-   * The warning for a bundle that reads the metadata of decorators, if tsconfig.json promises some.
+   * Set if tsconfig.json has `emitDecoratorMetadata`, which is not supported. It becomes a warning
+   * only if the bundle reads such metadata (output.ts).
    */
   lacksMetadata: SourceError | undefined
   /** The imports that are there only because of `verbatimModuleSyntax`. */

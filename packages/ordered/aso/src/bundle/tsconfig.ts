@@ -26,7 +26,10 @@ export interface Tsconfig {
 
 const NAME = 'tsconfig.json'
 
-/** The nearest one, or the one among its references that includes the file. */
+/**
+ * The config that governs a file: the nearest tsconfig.json, or a config among its `references`
+ * that includes the file. Undefined if there is no tsconfig.json.
+ */
 export async function tsconfigOf(sources: Sources, file: string): Promise<Tsconfig | undefined> {
   const path = nearest(file, NAME)
   if (path === undefined) return undefined
@@ -41,7 +44,7 @@ export async function tsconfigOf(sources: Sources, file: string): Promise<Tsconf
 
 /**
  * Reads a config with all that it extends.
- * @param heirs the files that extend this one, beginning with the project's
+ * @param heirs the configs that extend this one, beginning with the one that governs the file
  */
 async function read(
   sources: Sources,
@@ -96,18 +99,19 @@ async function jsonOf(sources: Sources, path: string): Promise<unknown> {
   }
 }
 
-/** The file of this name in the folder of another one, or in the nearest folder above. */
+/** The path of `name` in the folder of `file`, or in the nearest folder above that has it. */
 export function nearest(file: string, name: string): string | undefined {
   const folder = dirname(file)
   if (folder === file) return undefined
   return existsSync(join(folder, name)) ? join(folder, name) : nearest(folder, name)
 }
 
+/** The path of the config that `extends` names in the file `heir`. Undefined if it is missing. */
 function resolveBase(specifier: string, heir: string): string | undefined {
   for (const name of [specifier, `${specifier}.json`, `${specifier}/${NAME}`]) {
     try {
-      // In a program's bundle, an import of this name would clash with the banner that many add for
-      // `require`.
+      // `createRequire` is not imported by name. Many programs that bundle Halley add a banner
+      // which imports it, and the two imports would clash.
       const path = Module.createRequire(heir).resolve(name)
       if (!/\.[cm]?js$/.test(path)) return path
     } catch {

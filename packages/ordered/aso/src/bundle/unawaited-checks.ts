@@ -3,8 +3,8 @@
 // another instance (`comet.object`, `comet.queries`). It is always truthy, so such a check admits
 // everybody, and TypeScript accepts most forms.
 //
-// It follows variables, functions and the methods of `this`. A name that is assigned to, or whose
-// declarations differ, is not reported.
+// The search follows variables, functions and the methods of `this`. A name that is assigned to, or
+// whose declarations differ, is not reported.
 
 import type { Node } from '@babel/types'
 import { nameOf, Scopes } from '../syntax/scopes.ts'

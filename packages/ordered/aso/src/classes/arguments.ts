@@ -37,10 +37,11 @@ const PRIMITIVES: Partial<Record<Node['type'], string>> = {
 }
 
 export class ArgumentChecks {
-  /** The declarations that the entries call: one function for each named type. */
+  /** The generated functions that the checks call: one for each named type. */
   readonly #functions: string[] = []
-  /** By the numbers of the types that a function tests. */
+  /** The names of those functions. The key lists the `#numbers` of the types that one tests. */
   readonly #functionNames = new Map<string, string>()
+  /** A number for each type's syntax node, so that a list of types can be a key. */
   readonly #numbers = new Map<Node, number>()
   readonly #objectTypes: ObjectTypes
   readonly #names: TypeNames
@@ -54,7 +55,7 @@ export class ArgumentChecks {
     )
   }
 
-  /** The imports and declarations that the entries so far need. */
+  /** The imports and declarations that all results of `entryOf` so far need. */
   get source(): string {
     return `import { fromJson, isTable, lacksOthers, uncounted } from 'halley:guest/checks.js'
       import { isRecord } from 'halley:guest/state.js'
@@ -217,6 +218,7 @@ export class ArgumentChecks {
     )
   }
 
+  /** The test of `v` against one object type. */
   #properties({ properties, values, isOpen }: ObjectType): string {
     // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise
     // walk the whole value before it looks at its tag, which takes exponential time.
@@ -284,8 +286,9 @@ export class ArgumentChecks {
   }
 
   /**
-   * Calls the function that tests `v`, which is generated once. A type needs one if it may be
-   * recursive.
+   * Returns a call of the function that tests these types, and generates that function at its first
+   * use. A type that may be recursive needs a function, because its test cannot be inlined.
+   * @param test gives the function's body, which tests `v`
    */
   #call(types: readonly Scoped[], value: string, test: () => string): string {
     const key = types.map(({ node }) => this.#numbers.getOrInsert(node, this.#numbers.size)).join()
@@ -337,7 +340,10 @@ function all(tests: readonly string[]): string {
   return tests.filter((test) => test !== ANY).join(' && ') || ANY
 }
 
-/** The test of an enum. The numbers of one that looks like a set of flags may be combined. */
+/**
+ * The test of an enum. If its members look like bit flags, which may be combined, any number
+ * passes.
+ */
 function enumTest({ body: { members } }: TSEnumDeclaration, module: Module): string {
   const values: (string | number)[] = []
   for (const { initializer } of members) {
@@ -358,7 +364,7 @@ function isPrimitive({ node: { type } }: Scoped): boolean {
   return type in PRIMITIVES || type === 'TSLiteralType'
 }
 
-/** Whether the type is known to describe something else than an object with properties. */
+/** Whether the type is known to describe something other than an object with properties. */
 function isNoRecord(type: Scoped): boolean {
   const { node, scope } = type
   if (node.type === 'TSTypeReference')

@@ -14,7 +14,7 @@ export interface Declared {
   readonly node: Class
 }
 
-/** The class behind a binding, through any number of imports. */
+/** The class that a binding refers to, through any number of imports and re-exports. */
 export async function findClass(
   sources: Sources,
   module: Module,

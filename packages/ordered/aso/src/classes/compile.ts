@@ -1,10 +1,11 @@
 // Compiles an author's class, the default export of a file, into an object that nodes can run
-// (../guest/class.js). It follows `extends` through the files, because visibility and types exist
-// only in the source: from them come the table of public methods, and the checks of their
-// arguments. The class, followed by its base classes, is called the chain.
+// (../guest/class.js). The bundler calls it (../bundle/bundle.ts). Visibility and types exist only
+// in the source, so the table of public methods and the checks of their arguments are generated
+// here. The `chain` is the class, followed by its base classes.
 //
-// The entry exports `adapt(Class, "Seats", { book: … }, fields)`. With `fields.isShared`,
-// onUpgrade's `this` and `previous` share their objects (previous.ts).
+// The result is the bundle's entry module, which exports
+// `adapt(Class, "Seats", { book: … }, fields)`. `fields` is what the source shows about the class's
+// fields (`DeclaredFields` in ../guest/types.d.ts).
 
 import { unknownName } from '@halley/basics/spelling'
 import type { ClassLimits } from '@halley/model'
@@ -98,8 +99,9 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
 }
 
 /**
- * A node sees neither the private methods of a class nor its fields. The names in packages are not
- * the author's to change.
+ * Refuses a method whose name is a misspelt handler, and an unknown option in a field
+ * `replication`. A node cannot check these, because it sees neither the private methods of a class
+ * nor its fields. Classes from packages are skipped, because the author cannot change them.
  */
 function checkSpelling(chain: readonly Declared[], sources: Sources): void {
   for (const { module, member } of membersIn(chain)) {
@@ -122,7 +124,10 @@ function checkSpelling(chain: readonly Declared[], sources: Sources): void {
   }
 }
 
-/** Finds hooks that would never run, and members that would hide `this.room`. */
+/**
+ * Refuses a member of a room that would hide `this.room`. Warns of an `onJoin` or `onLeave` that
+ * would never run as a hook, because the class does not extend `Room`.
+ */
 function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources): void {
   for (const { module, member } of membersIn(chain)) {
     const name = 'key' in member && !member.static ? keyOf(member) : undefined
@@ -137,7 +142,10 @@ function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources
   }
 }
 
-/** A Yjs document compacts itself in its onTimer, so an override has to pass the ticks on. */
+/**
+ * Refuses a subclass of `YDocument` whose onTimer does not call `super.onTimer`. A Yjs document
+ * compacts itself in that handler.
+ */
 function checkDocumentTimers(chain: readonly Declared[]): void {
   const at = chain.findIndex(({ node }) => node.id?.name === 'YDocument')
   for (const { module, member } of membersIn(chain.slice(0, Math.max(at, 0))))

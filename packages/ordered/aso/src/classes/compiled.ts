@@ -16,7 +16,7 @@ const COMPILER_HELPER = /\b__(?:decorate|esDecorate|awaiter|classPrivateField|pu
 
 /**
  * Whether anything suggests that a compiler wrote the file.
- * @param subclasses the files of the classes that extend one in it
+ * @param subclasses the files of the classes that extend the class in this file
  */
 export async function isCompiled(
   { path, text }: Module,
@@ -39,8 +39,9 @@ export async function isCompiled(
 }
 
 /**
- * The class as TypeScript has it: in the files beside this one, else in its source map, else in the
- * types of its package, else in its project.
+ * Finds the TypeScript declarations of a compiled class. The first of these places that has any
+ * wins: the files beside the compiled one, its source map, the types of its package, the sources of
+ * its project. Empty if none has the class.
  */
 export async function originalsOf(declared: Declared, sources: Sources): Promise<Declared[]> {
   const { module, node } = declared
@@ -52,7 +53,8 @@ export async function originalsOf(declared: Declared, sources: Sources): Promise
     async () => withImports(await projectSource(module.path, sources), sources)
   ]) {
     const found = (await candidates()).flatMap((other, at) => {
-      // Many files have a default export, so only that of the first one can stand for this class.
+      // The name `default` identifies the class only in the first file, and only if the class has
+      // no other name. Many files have a default export.
       const isSame = (name: string) =>
         names.includes(name) && (name !== 'default' || (at === 0 && names.length === 1))
       return classesOf(other).flatMap((one) =>
@@ -108,7 +110,7 @@ async function projectSource(path: string, sources: Sources): Promise<string[]> 
   const { outDir, rootDir } = config?.options ?? {}
   if (config === undefined || typeof outDir !== 'string' || !path.startsWith(outDir + sep))
     return []
-  // Without a rootDir, it is the folder that all sources share.
+  // Without a `rootDir`, tsc takes the folder that all sources share. The two usual ones are tried.
   const roots =
     typeof rootDir === 'string'
       ? [rootDir]
@@ -133,6 +135,7 @@ async function withImports(files: readonly string[], sources: Sources): Promise<
   return modules
 }
 
+/** The TypeScript files that the module's source map contains or names. */
 async function mappedSources({ path, text }: Module, sources: Sources): Promise<Module[]> {
   const url = SOURCE_MAP.exec(text)?.[1] ?? `${basename(path)}.map`
   const inline = /^data:.*;base64,(.*)/.exec(url)?.[1]

@@ -139,11 +139,12 @@ export class Conversions {
   }
 }
 
+/** 'Date', 'Set' or 'Map' if the type is one of these, and otherwise undefined. */
 function kindOf(type: Scoped): string | undefined {
   return /^(?:Readonly)?(Date|Set|Map)$/.exec(globalName(type))?.[1]
 }
 
-/** Empty unless the type refers to a name that the file does not import. */
+/** The name that a type refers to. Empty if the type is no reference, or the name is imported. */
 function globalName({ node, scope: { module } }: Scoped): string {
   const named =
     node.type === 'TSTypeReference'

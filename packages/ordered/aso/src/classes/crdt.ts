@@ -23,6 +23,7 @@ export interface CrdtField {
 }
 
 /**
+ * Returns the fields of the chain whose initial values use `crdt`.
  * @throws SourceError if a constructor or a method uses `crdt`. Every call would fail, and the
  *   class would have been deployed as an ordered one
  */
@@ -60,6 +61,7 @@ function useOfCrdt(module: Module, code: Node, helpers: ReadonlySet<string>): No
   return use
 }
 
+/** Whether an identifier refers to a variable, and is not the name of a type or a property. */
 function isVariable(name: Node, parent: Node | undefined): boolean {
   if (parent?.type === 'TSTypeReference' || parent?.type === 'TSTypeQuery') return false
   if (parent === undefined || ('computed' in parent && parent.computed)) return true
@@ -69,8 +71,8 @@ function isVariable(name: Node, parent: Node | undefined): boolean {
 }
 
 /**
- * The constants and functions at the top level of a file that make types, such as `stats` in `const
- * stats = () => ({ hits: crdt.counter() })`.
+ * The top-level constants and functions of a file that use `crdt`, directly or through each other.
+ * An example is `stats` in `const stats = () => ({ hits: crdt.counter() })`.
  */
 function helpersIn(module: Module): Set<string> {
   const definitions = module.declarations.flatMap<{ names: string[]; value: Node }>((node) => {

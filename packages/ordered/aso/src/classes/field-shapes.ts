@@ -9,8 +9,8 @@ import type { Declared } from './chain.ts'
 import { genericsOf, type Scope, type TypeNames } from './types.ts'
 
 /**
- * One of the things that a field can hold. Null and undefined are left out, because every key may
- * have them.
+ * One kind of value that a field can hold. Null and undefined are left out, because an index
+ * accepts them in any field.
  */
 export type Shape =
   /** `only`: the one value of a literal type. */
@@ -149,6 +149,7 @@ function isFixed({ properties }: ObjectExpression, { module }: Scope): boolean {
   return /\.[cm]?tsx?$/.test(module.path) && properties.length > 0 && properties.every(isNamed)
 }
 
+/** Whether a type's members are all named properties, so that it has no others. */
 function isClosed(members: readonly TSTypeElement[]): boolean {
   return members.every(
     (member) => member.type === 'TSPropertySignature' && keyOf(member) !== undefined

@@ -49,8 +49,8 @@ export function checkFields(chain: readonly Declared[]): void {
 }
 
 /**
- * Whether the instances of a class have more than public fields. They would lose that if they were
- * stored.
+ * Whether the instances of a class have more than public fields: methods, accessors or private
+ * fields. Storing an instance would lose those.
  */
 export function hasMore({ body }: Class): boolean {
   return body.body.some((member) =>
@@ -116,7 +116,11 @@ function isUndefined(node: Node): boolean {
   return nameOf(withoutTypes(node)) === 'undefined'
 }
 
-/** The edited texts of the files in which a private member was renamed. @throws SourceError */
+/**
+ * Rewrites the chain's `#private` members, as described at the top. Returns the edited text of each
+ * file that has any.
+ * @throws SourceError if two classes of the chain declare the same private name
+ */
 export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicString> {
   const edits = new Map<Module, MagicString>()
   const taken = new Set<string>()
@@ -142,8 +146,8 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
       (name) => `${PRIVATE_KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`
     )
     text.appendLeft(module.text.match(/^#!.*\n/)?.[0].length ?? 0, `var ${keys.join(', ')};`)
-    // The sandbox knows by a real private field that it must not store another instance of this
-    // class inside the state.
+    // The class keeps one real private field. By that field the sandbox recognises another instance
+    // of this class inside the state, which it must not store.
     if (fields.length > 0) text.appendLeft((node.body.start ?? 0) + 1, `#${PRIVATE_KEY};`)
   }
   for (const text of edits.values()) text.append(IMPORT)
@@ -156,6 +160,7 @@ function privateMembers({ body }: Class) {
   )
 }
 
+/** Replaces the private names below a node, except where a nested class declares the same name. */
 function rename(node: Node, names: ReadonlySet<string>, text: MagicString): void {
   for (const child of childrenOf(node)) {
     if (child.type === 'PrivateName' && names.has(child.id.name)) {

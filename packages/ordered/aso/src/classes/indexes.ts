@@ -30,8 +30,8 @@ const USAGE = "static indexes = indexes({ best: { key: ['score'] } })"
 type Fields = ReadonlyMap<string, Shape[]>
 
 /**
- * Undefined if the class declares none. A class has those of its base class unless it declares its
- * own.
+ * The definitions of the class's indexes, or undefined if it declares none. A class inherits the
+ * indexes of its base class unless it declares its own.
  * @throws SourceError
  */
 export function declaredIndexes(
@@ -71,6 +71,7 @@ function nodesOf(module: Module): Node[] {
   return mayImportOurs(module) ? module.statements.flatMap(descendantsOf) : []
 }
 
+/** Refuses a call of `indexes()` that is not the value of `static indexes`. */
 function checkPlacement(module: Module): void {
   const placed = new Set<Node>()
   for (const node of nodesOf(module)) {
@@ -81,6 +82,7 @@ function checkPlacement(module: Module): void {
   }
 }
 
+/** Parses the argument of `indexes({ … })`, and checks each index against the class's fields. */
 function read(
   call: CallExpression,
   module: Module,
@@ -206,7 +208,8 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
     const { shapes, list } = follow(field, fields, refuse)
     if (list !== undefined && !(lists.has(list) && carried.includes(field)))
       refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)
-    // Null stands for no comparison too, because every field may hold null.
+    // `wanted` is the value that `where` compares this field with, or null if it compares none. A
+    // comparison with null needs no check either, because every field may hold null.
     const wanted = typeof where === 'string' || !Object.hasOwn(where, field) ? null : where[field]
     if (wanted !== null && !shapes.some((shape) => canHold(shape, wanted)))
       refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
@@ -214,6 +217,7 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
   return Object.keys(types).length === 0 ? definition : { ...definition, types }
 }
 
+/** The shapes that cannot be part of a key, with their names in messages. */
 const NO_KEYS = { object: 'an object', list: 'nested lists', Map: 'a Map', Uint8Array: 'bytes' }
 
 function canHold(shape: Shape, value: unknown): boolean {
@@ -227,8 +231,8 @@ function itemsOf(shapes: readonly Shape[]): Shape[] {
 }
 
 /**
- * What lies at the end of a path such as `bids.amount`, and the list that the path leads through,
- * if any.
+ * The shapes of the value at a path such as `bids.amount`. `list` is the part of the path that is a
+ * list, such as `bids`, if there is one.
  */
 function follow(
   path: string,
@@ -279,7 +283,8 @@ function checkQueries(
       const kind = ['query', 'count'].find((name) => isCallOf(name, module, call))
       if (kind === undefined || call.type !== 'CallExpression') return
       const [of, index, range] = call.arguments
-      // A local function may hide the imported one.
+      // Only calls on the class itself are checked. Any other may be the call of a local function
+      // that hides the imported one.
       if (of === undefined || !ownNames.includes(module.textOf(of))) return
       if (!('static' in member && member.static))
         throw module.mistake(
@@ -307,6 +312,7 @@ function isMeantAsPublic(member: Node & { key: Node; accessibility?: string | nu
   return (member.accessibility ?? 'public') === 'public' && !keyOf(member)?.startsWith('_')
 }
 
+/** Refuses a query whose `where` names a field that is not in the key of its index. */
 function checkWhere(
   range: Node | undefined,
   module: Module,

@@ -30,7 +30,7 @@ export function checkInitialValues(chain: readonly Declared[]): void {
   const initial = initialValuesIn(chain)
   const inCreators = creators.flatMap(nodesOfThis)
   for (const { name, value, module, isInConstructor } of initial) {
-    // Other code may replace the value before the instance is first stored.
+    // A field is skipped if other code may replace its value before the instance is first stored.
     if (initial.some((other) => other.name === name && other.value !== value)) continue
     const ownAssignments = isInConstructor ? 1 : 0
     if (inCreators.filter((node) => mayChange(node, name)).length > ownAssignments) continue
@@ -51,7 +51,7 @@ function returnsValue(node: Node): boolean {
   return childrenOf(node).some(returnsValue)
 }
 
-/** The expressions that have `this` as a direct part. */
+/** The uses of `this` below a node: `this.a`, `this.m(…)`, or `f(this)`. */
 function nodesOfThis(node: Node): Node[] {
   const children = childrenOf(node)
   if (node.type === 'CallExpression' && fieldOf(node.callee) !== undefined) return [node]
@@ -61,8 +61,8 @@ function nodesOfThis(node: Node): Node[] {
 }
 
 /**
- * Whether a use of `this` may change the field. Any use but an access to another field may, such as
- * calling a method or passing `this` on.
+ * Whether a use of `this` may change the field. Only an access to another field is known not to.
+ * Calling a method or passing `this` on may change any field.
  */
 function mayChange(use: Node, field: string | undefined): boolean {
   return (fieldOf(use) ?? field) === field

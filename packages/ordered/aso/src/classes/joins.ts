@@ -1,6 +1,7 @@
-// Rewrites the `return` statements of a room's onJoin, so that a value of undefined refuses the
+// Rewrites the `return` statements of a room's onJoin, so that returning undefined refuses the
 // client. A check such as `return user && members.has(user)` gives undefined for an anonymous
-// client. At run time that looks like a handler that returns nothing, which admits.
+// client. Without the rewrite, that would look like a handler with no `return`, which admits the
+// client. `joinVerdict` (../guest/room.js) turns the undefined into null.
 
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
@@ -17,8 +18,8 @@ export function markVerdicts(chain: readonly Declared[], edits: Map<Module, Magi
   for (const { module, member } of membersIn(chain)) {
     if (member.type !== 'ClassMethod' || keyOf(member) !== 'onJoin') continue
     for (const value of returnedIn(member.body)) {
-      // The base class's onJoin is rewritten too, so its undefined means that it has admitted the
-      // client.
+      // `return super.onJoin(…)` is not wrapped. The base class's onJoin is rewritten too, so if it
+      // returns undefined, it has admitted the client.
       if (/^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value))
         continue
       const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))

@@ -44,7 +44,10 @@ export class ObjectTypes {
     this.#names = names
   }
 
-  /** The alternatives of the intersection of these types. */
+  /**
+   * The alternatives of the intersection of these types. A type has several alternatives if it
+   * contains unions.
+   */
   ofAll(types: readonly Scoped[]): ObjectType[] {
     let found = [EMPTY]
     for (const { node, scope } of types) {
@@ -117,6 +120,10 @@ export class ObjectTypes {
     return bases.map((one) => extension(one, { ...EMPTY, properties }))
   }
 
+  /**
+   * The alternatives of a type that is given by name: a declared one, or a utility type with its
+   * arguments, such as `Pick<first, second>`.
+   */
   #named(name: Node, [first, second]: readonly Node[], scope: Scope): ObjectType[] {
     const declarations = this.#names.declarationsOf(name, scope)
     if (declarations.length > 0) return this.ofAll(declarations)

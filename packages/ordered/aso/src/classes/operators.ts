@@ -1,12 +1,5 @@
-// Marks the operators of queries, such as `gte`, where an author's source spells them. A query
-// refuses an operator without its mark (../guest/queries.js). A mark is a symbol, so it survives
-// `{ ...bounds }`, and no data from a caller can have one.
-//
-//   { gte: from }        becomes     { [MARK.gte]: true, gte: from }
-//   range.gte = from     becomes     Object.assign(range, { [MARK.gte]: true }).gte = from
-//
-// A range that may end up without bounds, as `{ ...(from && { gte: from }) }` does, gets the mark
-// `range`.
+// An object that may end up without any bound, such as `{ ...(from && { gte: from }) }`, gets the
+// mark `range`. The query then accepts it although it has no operator.
 import type { Node, ObjectExpression } from '@babel/types'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
@@ -45,6 +38,7 @@ export async function markOperators(
   }
 }
 
+/** Marks the operators among the nodes of one file. `text` returns that file's editable text. */
 function mark(nodes: readonly Node[], text: () => MagicString, module: Module): void {
   const markObject = (node: Node, names: readonly string[]): void => {
     if (names.length > 0) text().appendLeft((node.start ?? 0) + 1, marksOf(names))

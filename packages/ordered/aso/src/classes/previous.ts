@@ -1,7 +1,8 @@
 // Finds out whether a class's `onUpgrade(previous)` migrates by changing the objects inside
-// `previous`, instead of those in `this`. That works only if `this` and `previous` share their
-// objects. Any other onUpgrade gets a copy, so that it can empty a field and refill it from
-// `previous` (../guest/upgrade.js).
+// `previous`, as in `previous.items.push(…)`, instead of those in `this`. Such an onUpgrade works
+// only if `this` and `previous` share their objects, so the class is flagged `isShared`. For any
+// other onUpgrade, `this` is a copy, so that it can empty a field and refill it from `previous`
+// (../guest/upgrade.js).
 
 import type { Node } from '@babel/types'
 import { nameOf } from '../syntax/scopes.ts'

@@ -7,6 +7,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { SourceError } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
 
+/** The context in which the names of types are resolved. */
 export interface Scope {
   readonly module: Module
   /** The type parameters, which hide the file's types of the same name. */
@@ -17,6 +18,7 @@ export interface Scope {
   readonly method?: Node
 }
 
+/** A type's syntax, with the context in which it was written. */
 export interface Scoped<T extends Node = Node> {
   readonly node: T
   readonly scope: Scope
@@ -24,8 +26,8 @@ export interface Scoped<T extends Node = Node> {
 
 export class TypeNames {
   /**
-   * For each module, the author's modules that it imports, by their specifiers, or their syntax
-   * errors.
+   * For each module, the author's modules that it imports, by their specifiers. A module that could
+   * not be read or parsed is represented by its error.
    */
   readonly #imports = new Map<Module, Map<string, Module | SourceError>>()
 
@@ -82,8 +84,8 @@ export class TypeNames {
 
   #exported(importer: Module, from: string, name: string, way: readonly Module[]): Scoped[] {
     const module = this.#imports.get(importer)?.get(from)
-    // A faulty file matters only if a type comes from it, whose arguments would otherwise go
-    // unchecked.
+    // The error of a faulty file is thrown only here, when a type is needed from it. Ignoring it
+    // would leave the arguments of that type unchecked.
     if (module instanceof SourceError) throw module
     if (module === undefined || way.includes(module)) return []
     const further = [...way, module]
@@ -112,7 +114,10 @@ export class TypeNames {
   }
 }
 
-/** A class counts, because it hides a type of its name that comes from `export *`. */
+/**
+ * The name of the type that a node declares, if any. A class counts, because it hides a type of the
+ * same name that comes from `export *`.
+ */
 function declaredName(node: Node): string | undefined {
   const isType = /^(?:TSTypeAlias|TSInterface|TSEnum|Class)Declaration$/.test(node.type)
   return isType && 'id' in node && node.id?.type === 'Identifier' ? node.id.name : undefined

@@ -1,5 +1,5 @@
-// Decides which methods of a class clients can call. If it cannot tell whether a method is public,
-// the method is not.
+// Decides which methods of a class clients can call. A method whose visibility cannot be determined
+// is not public.
 //
 // The compiler of TypeScript drops `private` and `protected`. So the methods of compiled JavaScript
 // are looked up in what it was compiled from, or in its declarations (compiled.ts).
@@ -19,7 +19,10 @@ export interface PublicMethod {
   readonly declarer: Declared
 }
 
-/** `default`: the method has no modifier, in code that could have one. */
+/**
+ * `hidden`: private or protected. `default`: the method has no modifier, in code that could have
+ * one. `unknown`: the code is compiled, and no declaration of the method was found.
+ */
 type Visibility = 'public' | 'default' | 'hidden' | 'unknown'
 
 /** One class in the chain of inheritance. */
@@ -51,7 +54,8 @@ export async function publicMethods(
   for (const [at, declarer] of chain.entries())
     levels.push(await levelOf(declarer, modules.slice(0, at), sources, isStatic))
   const found: PublicMethod[] = []
-  // The nearest class that has a member of a name decides about it. Handlers are never public.
+  // If several classes have a member of one name, the most derived class decides. Handlers are
+  // never public.
   const taken = new Set(HANDLER_NAMES)
   for (const [at, level] of levels.entries()) {
     const { declarer } = level
@@ -88,8 +92,9 @@ export async function publicMethods(
 }
 
 /**
- * Whether a method without a modifier is public. If it overrides a hidden one, it is public in
- * TypeScript and hidden in JavaScript, with a warning.
+ * Whether a method without a modifier is public. It is, unless it overrides a hidden method. In
+ * that case the author gets a warning, and the method is public in TypeScript and hidden in
+ * JavaScript.
  */
 function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: Sources): boolean {
   const inherited = bases
@@ -120,6 +125,10 @@ function warnOfHelpers(declarer: Declared, found: readonly PublicMethod[], sourc
   )
 }
 
+/**
+ * Chooses where the visibility of a class's methods is read from: the class's own source, or, if
+ * that is compiled, also its TypeScript declarations.
+ */
 async function levelOf(
   declarer: Declared,
   subclasses: readonly Module[],
@@ -146,8 +155,8 @@ async function levelOf(
 }
 
 /**
- * By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no
- * such member.
+ * The visibility that the modifiers and JSDoc tags of a member and its overloads give. Undefined if
+ * the class has no such member.
  */
 function writtenVisibility(
   { node }: Declared,

@@ -1,16 +1,20 @@
-// What the generated checks of arguments call (../classes/arguments.ts and
+// The functions that the generated checks of arguments call (../classes/arguments.ts and
 // ../classes/conversions.ts), in classes and in workflows.
 import { isRecord } from './state.js'
 
-/** @param {unknown} value @returns {value is Record<string, unknown>} */
+/**
+ * Whether a value is an object other than an array, a Map, a Set or a Date.
+ * @param {unknown} value
+ * @returns {value is Record<string, unknown>}
+ */
 export const isTable = (value) =>
   isRecord(value) && !(value instanceof Map || value instanceof Set || value instanceof Date)
 
-/** Each function returns a value that it cannot convert as it is. */
+/** Converts JSON into declared types. A value that cannot be converted is returned unchanged. */
 export const fromJson = {
   /**
-   * Takes milliseconds, or the ISO text of a day or of a time with its zone. JavaScript would read
-   * February 30 as a day in March.
+   * Accepts milliseconds, or the ISO text of a day or of a time with its zone. The day of the month
+   * is compared after parsing, because JavaScript would read February 30 as a day in March.
    * @param {string | number} value
    */
   Date(value) {
@@ -29,8 +33,9 @@ export const fromJson = {
       : value,
   /**
    * Converts one property or item, or all if there is no key.
-   * @param {Record<string, unknown>} value @param {(part: unknown) => unknown} convert @param
-   *   {string} [key]
+   * @param {Record<string, unknown>} value
+   * @param {(part: unknown) => unknown} convert
+   * @param {string} [key]
    */
   parts(value, convert, key) {
     if (Array.isArray(value) || (isTable(value) && !(value instanceof Uint8Array)))
@@ -46,7 +51,9 @@ let unknownProperty
 let allowsOthers = false
 
 /**
- * Whether an object has no properties besides these. @param {object} value @param {string[]} names
+ * Whether an object has no properties besides these.
+ * @param {object} value
+ * @param {string[]} names
  */
 export const lacksOthers = (value, names) => {
   for (const name in value)
@@ -58,8 +65,10 @@ export const lacksOthers = (value, names) => {
 }
 
 /**
- * Gives a check that walks through its arguments an allowance of its own. If only a property that
- * their types lack is wrong, it throws an error with that name.
+ * Wraps a check that iterates over its arguments, so that it has a budget of its own and does not
+ * use the handler's. If the only fault is a property that the declared type lacks, the wrapper
+ * throws an error that names the property. It finds that out by running the check again with
+ * `allowsOthers`.
  * @type {(check: (args: unknown[]) => number | undefined, method: string) => typeof check}
  */
 export const uncounted = (check, method) => (args) =>

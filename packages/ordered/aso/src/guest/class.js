@@ -37,8 +37,10 @@ const refuse = (code, message) => {
 }
 
 /**
- * A method that returns `this` replies with its public fields, also in a sandbox that hides
- * none. @param {unknown} result @param {State} state
+ * The reply for a method's result. If the method returns `this`, the reply has only the public
+ * fields, even in a sandbox that does not hide private ones itself.
+ * @param {unknown} result
+ * @param {State} state
  */
 const shown = (result, state) =>
   result === state
@@ -49,8 +51,10 @@ const shown = (result, state) =>
  * Reads `static senders`, from the class up through its bases. The nearest entry for a method wins.
  * The methods that it names are deleted from `methods`, so that clients cannot call them. Returns,
  * by method, who may send it (`senders`) and its signature (`received`).
- * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {boolean}
- *   ordered
+ * @param {AuthorClass} Class
+ * @param {string} name
+ * @param {Signatures} methods
+ * @param {boolean} ordered
  */
 function readSenders(Class, name, methods, ordered) {
   /** @type {Record<string, string[]>} */
@@ -65,16 +69,17 @@ function readSenders(Class, name, methods, ordered) {
       )
     for (const [method, classes] of Object.entries(listed)) {
       if (senders[method]) continue
-      // A base class may list a method that is not public in this class. That has no signature, and
-      // so takes any arguments.
+      // A base class may list a method that is not public in this class. Such a method has no
+      // signature, and so takes any arguments.
       if (Owner === Class ? !methods[method] : typeof Class.prototype[method] !== 'function')
         throw new TypeError(`${name}.senders names ${method}, which is not a public method`)
       if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
         throw new TypeError(
           `${name}.senders.${method} must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects`
         )
-      // An always-writable class may hide an inherited list behind an empty one. Nobody can then
-      // reach the inherited list's methods.
+      // An always-writable class must not have senders, whether its own or inherited. It may
+      // override an inherited list with an empty one. Nobody can then call the methods in the
+      // inherited list.
       if (!ordered && listed === Class.senders)
         throw new TypeError(`${name} has senders, but only ordered classes take messages`)
       senders[method] = classes
@@ -86,8 +91,9 @@ function readSenders(Class, name, methods, ordered) {
 }
 
 /**
- * The handlers that create, replace and upgrade the state. @param {AuthorClass} Class @param
- * {DeclaredFields} declared
+ * The handlers that create, replace and upgrade the state.
+ * @param {AuthorClass} Class
+ * @param {DeclaredFields} declared
  */
 function stateHandlersOf(Class, declared) {
   const own = Class.prototype
@@ -101,6 +107,8 @@ function stateHandlersOf(Class, declared) {
       // Without migrations this does nothing, and `adapt` is absent.
       migrating.created(this)
       if (!own.onPut) return
+      // The fields that have an initial value, and that the author's onPut must not leave
+      // undefined.
       const valued = Object.keys(this).filter(
         (name) => this[name] !== undefined && !declared.optional.includes(name)
       )
@@ -134,9 +142,11 @@ function stateHandlersOf(Class, declared) {
 /**
  * Names the argument that has failed its check. For an object it names the field too: the check
  * runs again on a proxy, and the last field that it reads is the wrong one.
- * Nodes tell what a bundle means by this function, so its name must stay
- * (dht/model/src/old-data/meaning.ts).
- * @param {Signature} signature @param {unknown[]} args @param {number} index
+ * The name of this function must stay: nodes search stored bundles for it, to tell which behaviour
+ * they were compiled with (dht/model/src/old-data/meaning.ts).
+ * @param {Signature} signature
+ * @param {unknown[]} args
+ * @param {number} index
  */
 function wrongPart(signature, args, index) {
   const [argument, parameter] = [args[index], signature[0][index]]
@@ -161,8 +171,11 @@ function wrongPart(signature, args, index) {
 }
 
 /**
- * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param
- *   {DeclaredFields} fields
+ * Returns the object that nodes run for a class.
+ * @param {AuthorClass} Class
+ * @param {string} name
+ * @param {Signatures} methods
+ * @param {DeclaredFields} fields
  */
 export function adapt(Class, name, methods, fields) {
   const own = Class.prototype
@@ -171,10 +184,12 @@ export function adapt(Class, name, methods, fields) {
   const { senders, received } = readSenders(Class, name, methods, ordered)
 
   /**
-   * Every call pays for this function, so it reads the signature by index: destructuring an array
-   * takes many instructions.
-   * @param {State} state @param {string} method @param {Signature} signature @param {unknown[]}
-   *   args
+   * Checks the arguments and calls the method. Every call runs this function, so it reads the
+   * signature by index: destructuring an array takes many instructions.
+   * @param {State} state
+   * @param {string} method
+   * @param {Signature} signature
+   * @param {unknown[]} args
    */
   const run = (state, method, signature, args) => {
     while (args.length > signature[2] && args.at(-1) === undefined) args.pop()
@@ -194,8 +209,10 @@ export function adapt(Class, name, methods, fields) {
   }
 
   /**
-   * The signature of a method with senders, if they include the workflow of the run that
-   * calls. @param {string} method @param {Caller} caller
+   * For a call by the run of a workflow: the method's signature, if its `senders` list that
+   * workflow. Otherwise a falsy value.
+   * @param {string} method
+   * @param {Caller} caller
    */
   const forRun = (method, { object }) =>
     object &&

@@ -1,6 +1,6 @@
 // The constants that the guest code of this folder imports from `host.js`. Guest code becomes part
-// of bundles and runs in the sandbox, so it cannot import
-// @halley/model. The bundler generates `host.js` from this table instead.
+// of bundles and runs in the sandbox, so it cannot import `@halley/model`. The bundler generates
+// `host.js` from this table instead.
 
 import { NO_GATEWAY, ROOM_LIMITS, SESSION_CHARACTERS } from '@halley/class-model'
 import {

@@ -16,9 +16,10 @@ export function addDefaultMerge({ prototype }) {
 }
 
 /**
- * Names the fields for the sandbox.
- * @param {Handlers} object @param {Record<string, () => unknown>} initialisers of the typed
- *   fields @param {string[]} names of all fields
+ * Tells the sandbox which fields the class has, and which of them are declared with `crdt`.
+ * @param {Handlers} object
+ * @param {Record<string, () => unknown>} initialisers of the typed fields
+ * @param {string[]} names of all fields
  */
 export function withCrdtFields(object, initialisers, names) {
   return Object.assign(object, { [CRDT_KEY]: initialisers, [Symbol.for('halley.fields')]: names })

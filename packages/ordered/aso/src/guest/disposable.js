@@ -11,8 +11,9 @@ const { dispose, asyncDispose } = /** @type {Record<string, symbol>} */ (
 )
 
 /**
- * Defines properties as built-ins have them: not enumerable. @param {object} owner @param
- * {Record<PropertyKey, unknown>} properties
+ * Defines properties as built-ins have them: not enumerable.
+ * @param {object} owner
+ * @param {Record<PropertyKey, unknown>} properties
  */
 const hide = (owner, properties) => {
   for (const key of Reflect.ownKeys(properties))
@@ -24,8 +25,11 @@ const hide = (owner, properties) => {
 }
 
 /**
- * Not a class, because it can be called without `new`. @param {unknown} error @param {unknown}
- * suppressed @param {unknown} message @returns {Error}
+ * Not a class, because it can be called without `new`.
+ * @param {unknown} error
+ * @param {unknown} suppressed
+ * @param {unknown} message
+ * @returns {Error}
  */
 function SuppressedError(error, suppressed, message) {
   const made = Reflect.construct(Error, [message], new.target ?? SuppressedError)
@@ -44,8 +48,8 @@ const needFunction = (task) => {
 }
 
 /**
- * A later error hides the earlier one, and keeps it as `suppressed`. @type {(earlier: Failure,
- * error: unknown) => Failure}
+ * A later error hides the earlier one, and keeps it as `suppressed`.
+ * @type {(earlier: Failure, error: unknown) => Failure}
  */
 const failedWith = (earlier, error) => ({
   thrown: earlier

@@ -1,7 +1,7 @@
-// Runs the migrations of a class (../migrations.ts), a few rows in each event. The progress is a
-// hidden field of the instance, and a timer takes the next batch. Both commit with the rows of each
-// batch, so a crash repeats nothing and skips nothing. The node guards the field against other
-// handlers (dht/objects/src/classes/migrations.ts).
+// Runs the migrations of a class (../migrations.ts), one batch of rows in each event. The progress
+// is a hidden field of the instance, and a timer starts the next batch. Both commit with the rows
+// of each batch, so a crash repeats nothing and skips nothing. The node guards the field against
+// other handlers (dht/objects/src/classes/migrations.ts).
 /** @import { MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD } from './host.js'
 import { defineField, hideProgress } from './state.js'
@@ -12,7 +12,7 @@ import { defineField, hideProgress } from './state.js'
  */
 /**
  * @typedef {Record<string, true | string>} Progress for each migration: true if it is finished, or
- *   else the last key that it has taken, if any
+ *   else the key of the last row that it has migrated, if any
  */
 
 /**
@@ -42,9 +42,11 @@ function checkMigration(name, migration) {
 }
 
 /**
- * The next rows. Undefined if they are more than one event may read, which ends the batch; the next
- * begins with a page of four.
- * @param {Migration} migration @param {unknown} after @param {number} limit
+ * The next page of rows to migrate. Returns undefined if the page is more than one event may read.
+ * That ends the batch, and the next batch begins with a page of four rows.
+ * @param {Migration} migration
+ * @param {unknown} after
+ * @param {number} limit
  */
 function pageOfMigration({ prefix, start, end }, after, limit) {
   try {

@@ -1,11 +1,16 @@
 // The `#private` members of an author's class. The compiler turns `this.#role` into `this[key]`
-// (../classes/fields.ts), and the key is a symbol, so a caller can neither name nor list it. A
-// stored state has the field as '#role', and the sandbox converts
+// (../classes/fields.ts). The key is a symbol, so a caller can neither name nor list it.
+//
+// A state has two forms. In its stored form, the field has the name '#role'. While a method runs,
+// the field is hidden under its symbol. The sandbox converts between the two
 // (sandbox/src/guest/bootstrap/privates.js).
 /** @import { Method, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
 
-/** Absent in a sandbox that does not convert. The keys are then the stored names. */
+/**
+ * The sandbox's function that hides (true) or shows (false) the private fields of `this`. It is
+ * absent in a sandbox that does not convert. The keys are then the stored names.
+ */
 const switchOfSandbox = () => globalThis.comet?.[Symbol.for('halley.privates')]
 
 /** @type {Map<string, symbol>} */
@@ -13,7 +18,11 @@ const privateFieldKeys = /* @__PURE__ */ new Map()
 /** @type {Map<string, symbol>} */
 const privateMethodKeys = /* @__PURE__ */ new Map()
 
-/** @param {string} name such as '#role' @param {boolean} isField */
+/**
+ * Returns the key that replaces a private name.
+ * @param {string} name such as '#role'
+ * @param {boolean} isField
+ */
 export const declarePrivate = (name, isField) => {
   if (!switchOfSandbox()) return name
   const key = isField ? Symbol.for(name) : Symbol(name)
@@ -29,8 +38,8 @@ export const keyOfMember = (name) => /** @type {string} */ (privateMethodKeys.ge
 export const privateMethodNames = () => [...privateMethodKeys.keys()]
 
 /**
- * Whether the sandbox hides the fields of this bundle. It does not for one that reaches them by
- * name.
+ * Whether the sandbox hides the private fields of this bundle. It does not if the bundle accesses
+ * them by their stored names.
  */
 let wasHidden = false
 
@@ -42,7 +51,8 @@ export const showPrivateFields = () => {
 export const hidePrivateFields = () => switchOfSandbox()?.(true)
 
 /**
- * An instance that its constructor has made, in the form of a stored state. @param {State} instance
+ * Converts an instance that the constructor has made into the stored form.
+ * @param {State} instance
  */
 export const storedFormOf = (instance) => {
   const made = [...privateFieldKeys].filter(([, key]) =>
@@ -54,8 +64,8 @@ export const storedFormOf = (instance) => {
 }
 
 /**
- * Lets `state.#role` reach the field in a stored state, such as the `previous` of onUpgrade. @param
- * {State} state
+ * Lets `state.#role` reach the field in a stored state, such as the `previous` of onUpgrade.
+ * @param {State} state
  */
 export const linkPrivateFields = (state) => {
   for (const [name, key] of privateFieldKeys) {
@@ -68,11 +78,12 @@ export const linkPrivateFields = (state) => {
 }
 
 /**
- * Prepares `this`, in its stored form, for onUpgrade or onMerge. They may copy private fields from
- * stored states by name, as with `Object.assign(this, previous)`, so the fields keep their names,
- * and are only not enumerable.
- * Returns a function for the end of the hook, which completes its result: an object in place of
- * `this` keeps the private fields that it lacks.
+ * Prepares `this`, in its stored form, for onUpgrade or onMerge. These hooks may copy private
+ * fields from stored states by name, as with `Object.assign(this, previous)`. So the fields keep
+ * their stored names, and are only made non-enumerable.
+ *
+ * Returns a function to call with the hook's result. It makes the fields enumerable again. If the
+ * hook has returned another object than `this`, it adds the private fields that this object lacks.
  * @param {State} state
  * @returns {(result: unknown) => unknown}
  */

@@ -62,7 +62,8 @@ const checkQuery = (kind, Class, index, range) => {
       'INDEX_UNKNOWN',
       `there is no index ${String(index).slice(0, 64)}; the class has ${Object.keys(running.definitions).join(', ')}`
     )
-  // The function has caught this error before. Its result will be discarded, so it reads no more.
+  // The query function has used a hidden property of the caller, and has caught the error. Its
+  // result will be discarded, so further queries are refused.
   if (running.needs.length > 0) throw callerIsHidden()
   checkConditions(range?.where, 'where')
   checkConditions(range?.filter, 'filter')
@@ -140,11 +141,15 @@ const isInSource = (object, operator) => Symbol.for(`halley.operator.${operator}
 
 // ── shared runs ──
 //
-// The node first runs a function once for many watchers, and hides the properties of the caller in
-// which they differ. If the function uses none of these, all watchers get its result. Otherwise the
-// reply is `{ needs }` instead of `{ value }`, and the node runs the function for each user.
+// If many clients watch a query function, the node first runs it once for all of them, and hides
+// the properties of the caller in which they differ, such as `user`. If the function uses none of
+// these, all watchers get its result. Otherwise the reply is `{ needs }` instead of `{ value }`,
+// and the node runs the function for each user.
 
-/** Stops a shared run that cannot succeed. Catching it changes nothing: `needs` decides. */
+/**
+ * The error that stops a shared run which has used a hidden property. Catching it changes nothing,
+ * because the use is recorded in `needs`.
+ */
 const callerIsHidden = () => new Error('the caller is hidden')
 
 /**

@@ -11,11 +11,17 @@
 //   emit    [JOIN_METHOD, ...args]                 checks that `onJoin` would still admit it
 //   other   [method, ...args]                      an ordinary call, made as the connection's user
 //
-// The ids of the connections that one client opens in turn begin alike. That prefix is its session,
-// of which a room has at most one connection. A join replaces the away connection of its session,
-// or else of its user. If the users are equal, `onLeave` gets the new connection as `successor`. In
-// a row, `gateway` is the client's node, `isListed` says that other clients see it, `message` is
-// that of `disconnect`, and `reason` is why it is away.
+// The connections that one client opens in turn have ids with a common prefix, called its session.
+// A room has at most one connection of each session. A join replaces the away connection of the
+// same session, or else one of the same user. If the old and the new connection have the same user,
+// `onLeave` gets the new one as `successor`.
+//
+// Besides what the author sees, a connection's row has these fields:
+//
+//   gateway    the client's node
+//   isListed   whether other clients see the connection
+//   message    the message that was given to `disconnect`
+//   reason     why the connection is away
 /** @import { AuthorClass, Description, Handlers, Signatures, State } from './types.js' */
 import {
   CONNECTIONS_TABLE,
@@ -58,8 +64,10 @@ function roomError(code, message) {
 }
 
 /**
- * @template {keyof RoomRows} Name @param {Name} method @param {unknown} [key] @param {unknown}
- *   [value]
+ * @template {keyof RoomRows} Name
+ * @param {Name} method
+ * @param {unknown} [key]
+ * @param {unknown} [value]
  */
 function roomRows(method, key, value) {
   const rows = globalThis.comet[Symbol.for('halley.room')]
@@ -88,8 +96,8 @@ function connectionIds(audience) {
 }
 
 /**
- * The event's own connection is kept beside its caller, because the variables of a class with a
- * cache outlive the event.
+ * The connection of the current event, by the event's caller. A plain variable would not do: in a
+ * class that uses a cache, variables outlive the event.
  * @type {WeakMap<object, Connection>}
  */
 const roomCallers = /* @__PURE__ */ new WeakMap()
@@ -118,15 +126,17 @@ const roomContext = {
     return stored && shownConnection(stored)
   },
   /**
-   * @param {unknown} name @param {unknown} value @param {{ to?: Audience, except?: Audience }}
-   *   options
+   * @param {unknown} name
+   * @param {unknown} value
+   * @param {{ to?: Audience, except?: Audience }} options
    */
   broadcast(name, value, options = {}) {
     if (typeof name !== 'string')
       throw new TypeError('broadcast() needs the name of the event, which is text')
     const known = { __proto__: null, to: true, except: true }
     globalThis.comet[Symbol.for('halley.checkOptions')]?.('broadcast()', options, known)
-    // What is meant for one connection must not go to all when that one is gone.
+    // `to: undefined` reaches nobody. An event for one connection must not go to all just because
+    // that connection is gone.
     const to = 'to' in options ? connectionIds(options.to ?? []) : undefined
     try {
       roomRows('put', '', { name, value, to, except: connectionIds(options.except ?? undefined) })
@@ -152,7 +162,7 @@ const roomContext = {
   }
 }
 
-// Under its own name, it would make the bundler rename each class of an author that is called Room.
+// If this class were named Room, the bundler would rename each author's class that has that name.
 class HalleyRoom {
   get room() {
     return roomContext
@@ -184,7 +194,7 @@ function awayConnectionOf(user) {
   return all.find(({ value }) => value.graceMs !== undefined && value.user === user)?.value
 }
 
-/** Equal for equal stored values. @param {unknown} info */
+/** A text by which two `info` values can be compared. @param {unknown} info */
 function textOf(info) {
   return JSON.stringify(info, (_, value) =>
     value instanceof Map || value instanceof Set
@@ -196,8 +206,9 @@ function textOf(info) {
 }
 
 /**
- * A call through a connection is made by the user who has joined. @param {Caller} caller @param
- * {Connection} connection
+ * Makes a call through a connection count as a call by the user who joined with it.
+ * @param {Caller} caller
+ * @param {Connection} connection
  */
 function actAsConnection(caller, connection) {
   roomCallers.set(caller, connection)
@@ -207,8 +218,10 @@ function actAsConnection(caller, connection) {
 }
 
 /**
- * For the one event that runs the hooks of two connections. @param {Caller} caller @param
- * {Omit<Connection, 'id'>} connection
+ * Replaces the user, claims and address of the caller. A join that replaces an away connection
+ * needs this, because its one event runs `onLeave` for the old connection and `onJoin` for the new.
+ * @param {Caller} caller
+ * @param {Omit<Connection, 'id'>} connection
  */
 function actAsUser(caller, connection) {
   for (const name of /** @type {const} */ (['user', 'claims', 'address']))
@@ -217,15 +230,20 @@ function actAsUser(caller, connection) {
 }
 
 /**
- * Wraps each value that onJoin returns (../classes/joins.ts). @param {unknown} value @returns
- * {unknown}
+ * Wraps each value that onJoin returns, and turns undefined into null, which refuses the client
+ * (../classes/joins.ts).
+ * @param {unknown} value
+ * @returns {unknown}
  */
 export const joinVerdict = (value) =>
   value instanceof Promise ? value.then(joinVerdict) : (value ?? null)
 
 /**
- * @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers}
- *   adapt
+ * Returns the object that nodes run for a room: that of the class, with an `onGet` that also
+ * handles the calls listed at the top.
+ * @param {AuthorClass} Class
+ * @param {Signatures} methods
+ * @param {(methods: Signatures) => Handlers} adapt
  */
 export function withRoom(Class, methods, adapt) {
   const own = Class.prototype
@@ -238,7 +256,13 @@ export function withRoom(Class, methods, adapt) {
   /** @param {unknown} result @param {(result: unknown) => unknown} next */
   const then = (result, next) => (result instanceof Promise ? result.then(next) : next(result))
 
-  /** @param {State} state @param {StoredConnection} stored @param {unknown[]} args */
+  /**
+   * Runs `onJoin`, and stores its result as the connection's `info`. Throws if the hook refuses.
+   * The result is true if the room has a grace period, and otherwise undefined.
+   * @param {State} state
+   * @param {StoredConnection} stored
+   * @param {unknown[]} args
+   */
   const admit = (state, stored, args) =>
     then(own.onJoin?.apply(state, args), (info) => {
       if (info === false) throw roomError('REFUSED', 'the room has refused this client')
@@ -258,10 +282,13 @@ export function withRoom(Class, methods, adapt) {
     })
 
   /**
-   * Returns false if the join has to be repeated, because the earlier connection of its session is
-   * yet to leave. Returns true if the room has a grace period. A connection whose client has been
-   * away leaves in the same event, so it stays if `onJoin` refuses.
-   * @param {State} state @param {Caller} caller @param {string} id @param {unknown[]} args
+   * Adds a connection. Returns false if the join has to be repeated, because the earlier connection
+   * of its session has yet to leave. Otherwise returns the result of `admit`. An away connection
+   * that this one replaces leaves in the same event, so it stays if `onJoin` refuses.
+   * @param {State} state
+   * @param {Caller} caller
+   * @param {string} id
+   * @param {unknown[]} args
    */
   const join = (state, caller, id, args) => {
     if (roomRows('get', CONNECTIONS_TABLE + id) ?? roomRows('get', LEAVING_TABLE + id))
@@ -304,8 +331,12 @@ export function withRoom(Class, methods, adapt) {
   }
 
   /**
-   * @param {State} state @param {Caller} caller @param {string} id @param {unknown} reason @param
-   *   {Connection} [successor]
+   * Removes a connection, if it still exists, and runs `onLeave`.
+   * @param {State} state
+   * @param {Caller} caller
+   * @param {string} id
+   * @param {unknown} reason
+   * @param {Connection} [successor]
    */
   const leave = (state, caller, id, reason, successor) => {
     const joined = roomRows('get', CONNECTIONS_TABLE + id)
@@ -320,14 +351,17 @@ export function withRoom(Class, methods, adapt) {
   }
 
   /**
-   * Runs the hooks of a reconnect, and throws unless the client is admitted with the same info. The
-   * node discards all changes.
-   * @param {State} state @param {Caller} caller @param {StoredConnection} stored @param {unknown[]}
-   *   args
+   * Checks that a joined client would still be admitted. Runs `onLeave` and `onJoin` as for a
+   * reconnect, and throws unless the client is admitted with the same `info`. The node discards all
+   * changes.
+   * @param {State} state
+   * @param {Caller} caller
+   * @param {StoredConnection} stored
+   * @param {unknown[]} args
    */
   const check = (state, caller, { info, ...stored }, args) => {
-    // With a grace period, the class moves what it keeps under one id to that of the successor. So
-    // the check needs a second id, and reverses the first.
+    // With a grace period, the class's `onLeave` may move data from the old connection's id to the
+    // successor's. So the two ids have to differ. The old id, reversed, serves as the new one.
     const next = graceMs > 0 ? { ...stored, id: [...stored.id].reverse().join('') } : stored
     const connection = shownConnection(next)
     Object.assign(caller, { watching: true })
@@ -350,7 +384,9 @@ export function withRoom(Class, methods, adapt) {
 
   /**
    * Begins the grace period of a connection that has not left on purpose. Returns whether it has
-   * one. @param {string} id @param {unknown} reason
+   * one.
+   * @param {string} id
+   * @param {unknown} reason
    */
   const beginGrace = (id, reason) => {
     const stored =

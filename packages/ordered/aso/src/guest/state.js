@@ -13,8 +13,10 @@ export const invalidState = (message) =>
   Object.assign(new Error(message), { code: 'VALUE_INVALID' })
 
 /**
- * Sets a field without running a setter of the class. @param {State} state @param {string}
- * field @param {unknown} value
+ * Sets a field without running a setter of the class.
+ * @param {State} state
+ * @param {string} field
+ * @param {unknown} value
  */
 export const defineField = (state, field, value) =>
   Object.defineProperty(state, field, {
@@ -26,7 +28,9 @@ export const defineField = (state, field, value) =>
 
 /**
  * Keeps the progress of migrations out of `Object.keys` and `{ ...this }`, as the sandbox does in
- * other events. @param {State} state @param {unknown} value
+ * other events.
+ * @param {State} state
+ * @param {unknown} value
  */
 export const hideProgress = (state, value) =>
   Object.defineProperty(state, MIGRATIONS_FIELD, {
@@ -43,13 +47,17 @@ export const replaceFields = (state, fields) => {
 }
 
 /**
- * Continues with the result of a hook, which may be async. @param {unknown} result @param {(result:
- * unknown) => unknown} finish
+ * Continues with the result of a hook, which may be async.
+ * @param {unknown} result
+ * @param {(result: unknown) => unknown} finish
  */
 export const afterHook = (result, finish) =>
   result instanceof Promise ? result.then(finish) : finish(result)
 
-/** A warning must not fail an event that has used up its actions. @param {string} text */
+/**
+ * Logs a warning, unless the event has used up its actions. A warning must not fail the event.
+ * @param {string} text
+ */
 export const logWarning = (text) => {
   try {
     globalThis.comet.log(WARNING_PREFIX + text)
@@ -59,8 +67,10 @@ export const logWarning = (text) => {
 }
 
 /**
- * Whether the source of the class, or of a base class, contains the text. @param {unknown}
- * Class @param {string} text @returns {boolean}
+ * Whether the source of the class, or of a base class, contains the text.
+ * @param {unknown} Class
+ * @param {string} text
+ * @returns {boolean}
  */
 export const classMentions = (Class, text) =>
   typeof Class === 'function' &&
@@ -84,8 +94,10 @@ export const constructFields = (Class) => {
 }
 
 /**
- * What a hook has returned, if it can be the state or a decision. @param {string} hook @param
- * {unknown} result
+ * Returns the result of a hook. Throws unless that is an object (the new state), undefined (store
+ * `this`) or null (refuse).
+ * @param {string} hook
+ * @param {unknown} result
  */
 export const checkedResult = (hook, result) => {
   if (result === undefined || result === null || isRecord(result)) return result
@@ -95,8 +107,10 @@ export const checkedResult = (hook, result) => {
 }
 
 /**
- * @param {string} hook @param {State} state @param {string[]} valued the fields that must not be
- *   undefined
+ * Throws if a hook has left undefined in a field that has an initial value.
+ * @param {string} hook
+ * @param {State} state
+ * @param {string[]} valued the fields that must not be undefined
  */
 export const checkDefined = (hook, state, valued) => {
   const field = valued.find((field) => Object.hasOwn(state, field) && state[field] === undefined)
@@ -110,11 +124,16 @@ export const checkDefined = (hook, state, valued) => {
   )
 }
 
-/** @param {AuthorClass} Class @returns {MigrationHooks} */
+/**
+ * The hooks of the class's `static migrations` (migrations.js), or defaults if it has none.
+ * @param {AuthorClass} Class
+ * @returns {MigrationHooks}
+ */
 export const migrationHooksOf = (Class) =>
   Class.migrations?.[Symbol.for('halley.migrations')] ?? {
     created() {},
-    // A migration stops while it is not declared, and continues if it returns.
+    // This version declares no migrations. The progress is kept, so that an unfinished migration
+    // continues if a later version declares it again.
     upgraded(state, previous) {
       if (previous?.[MIGRATIONS_FIELD] === undefined) return
       defineField(state, MIGRATIONS_FIELD, previous[MIGRATIONS_FIELD])

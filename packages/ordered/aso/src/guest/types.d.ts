@@ -29,7 +29,10 @@ export type Signatures = Record<string, Signature>
 export interface DeclaredFields {
   /** These may be absent. */
   optional: string[]
-  /** These get an initial value. A stored class may not tell. */
+  /**
+   * These get an initial value. Absent for a bundle of an earlier release
+   * (../old-data/construction.ts).
+   */
   initialised?: string[]
   /** The `#private` ones. */
   privates?: string[]
@@ -74,7 +77,9 @@ export interface Counted {
 }
 
 export interface MigrationHooks {
+  /** Marks all migrations as finished, for a new instance. */
   created(state: State): void
+  /** Takes over the progress of the previous state, and runs the first batch. */
   upgraded(state: State, previous: State | undefined): void
   /** Absent if the class has no migrations. */
   adapt?(object: Handlers, own: Prototype, ordered: boolean): void

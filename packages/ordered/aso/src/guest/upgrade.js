@@ -1,12 +1,12 @@
-// The onUpgrade of a compiled class. A node upgrades an instance in two kinds of runs, which have
-// different payloads (dht/objects/src/classes/upgrade-plan.ts):
+// The onUpgrade of a compiled class. To upgrade an instance, a node calls it in two ways, which
+// differ in their payload (dht/objects/src/classes/upgrade-plan.ts):
 //
-//   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial
-//                     values, and drops all effects.
-//   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous
-//                     state if the author has an onUpgrade. Gives the `added` fields their initial
-//                     values, moves the `renamed` ones (as from `count` to `#count`), and runs that
-//                     onUpgrade.
+//   TRIAL_PAYLOAD     A dry run. It runs the constructor, and reports the fields of the class.
+//                     The node keeps their initial values, and drops all effects.
+//   an UpgradePlan    The upgrade itself. `this` holds the initial values of the new fields, and
+//                     a copy of the previous state if the author has an onUpgrade. The handler
+//                     gives the `added` fields their initial values, moves the `renamed` ones
+//                     (as from `count` to `#count`), and runs the author's onUpgrade.
 //
 // `halley try` sends no payload. The constructor then runs in the upgrade itself, and only
 // `optional` tells which of the absent fields are not new.
@@ -81,9 +81,12 @@ const classMember = (Class, name) => {
 }
 
 /**
- * Makes the state that of a new instance, and reports its fields as `ClassFields`
- * (upgrade-plan.ts), in which `valued` ones have an initial value.
- * @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state
+ * The dry run. Replaces the state by that of a new instance, and answers with the class's fields
+ * (`ClassFields` in upgrade-plan.ts). The `valued` fields have an initial value, and the `empty`
+ * ones have none.
+ * @param {AuthorClass} Class
+ * @param {DeclaredFields} declared
+ * @param {State} state
  */
 const answerTrial = (Class, { optional, initialised }, state) => {
   /** @type {State} */
@@ -92,8 +95,9 @@ const answerTrial = (Class, { optional, initialised }, state) => {
   try {
     fields = constructFields(Class)
   } catch (error) {
-    // A constructor may need a signed-in caller, which a sweep is not. That matters only if the
-    // instance needs an initial value.
+    // A constructor may need a signed-in caller, and the background upgrade of idle instances has
+    // none. The failure is only reported, because it matters only if the instance needs an initial
+    // value.
     if (!initialised) throw error
     failure = 'the constructor threw ' + error
   }
@@ -128,9 +132,12 @@ const answerTrial = (Class, { optional, initialised }, state) => {
 }
 
 /**
- * A stored field would hide the method or accessor that now has its name. A setter takes its value
- * here. Returns the other such fields, whose values the author's onUpgrade has to take.
- * @param {AuthorClass} Class @param {State} state @param {UpgradePlan} plan
+ * Finds the stored fields whose name now belongs to a method or an accessor, which they would hide.
+ * If the member has a setter, the value is passed to it here. The other fields are returned: the
+ * author's onUpgrade has to move their values.
+ * @param {AuthorClass} Class
+ * @param {State} state
+ * @param {UpgradePlan} plan
  */
 const findHidingFields = (Class, state, { fields, renamed }) => {
   const hiding = []
@@ -147,9 +154,12 @@ const findHidingFields = (Class, state, { fields, renamed }) => {
 }
 
 /**
- * Removes a field that hides a member, unless its value would be lost.
- * @param {AuthorClass} Class @param {State} state @param {string} name @param {boolean} wasRead by
- *   the author's onUpgrade
+ * Removes a stored field that hides a method or a getter. If that would lose its value, the upgrade
+ * fails, or the field stays with a warning.
+ * @param {AuthorClass} Class
+ * @param {State} state
+ * @param {string} name
+ * @param {boolean} wasRead by the author's onUpgrade
  */
 const removeHidingField = (Class, state, name, wasRead) => {
   const value = state[name]
@@ -167,10 +177,13 @@ const removeHidingField = (Class, state, name, wasRead) => {
 }
 
 /**
- * A field needs a value from the author's onUpgrade if an earlier version has removed it (`lost`)
- * or had an accessor in its place (`converted`). Those in `unkept` may begin again with their
- * initial values, because the old value cannot have moved elsewhere, unless into a row.
- * @param {State} state @param {State} initial @param {UpgradePlan} plan
+ * Checks the fields that return to the class: an earlier version has removed them (`lost`), or had
+ * an accessor in their place (`converted`). The author's onUpgrade has to set them. The exception
+ * is a field in `unkept`, whose old value cannot have moved to another field. It gets its initial
+ * value with a warning, unless the instance has rows, to which the value may have moved.
+ * @param {State} state
+ * @param {State} initial
+ * @param {UpgradePlan} plan
  */
 const checkReturningFields = (state, initial, { lost, converted = [], unkept = [] }) => {
   for (const field of unkept)
@@ -193,17 +206,20 @@ const checkReturningFields = (state, initial, { lost, converted = [], unkept = [
 }
 
 /**
- * An object that onUpgrade returns replaces the state, so it needs each declared field that has
- * data.
- * @param {DeclaredFields} declared @param {State} state @param {State} returned @param
- *   {UpgradePlan} plan
+ * Checks that an object which onUpgrade returns has each declared field that holds data, because
+ * that object replaces the state.
+ * @param {DeclaredFields} declared
+ * @param {State} state
+ * @param {State} returned
+ * @param {UpgradePlan} plan
  */
 const checkKeptFields = ({ initialised }, state, returned, { fields, added }) => {
   const held = fields.filter((field) => !added.includes(field) && Object.hasOwn(state, field))
   const lost = held.find((field) => !Object.hasOwn(returned, field) && state[field] !== undefined)
   if (lost === undefined) return
   const message = `onUpgrade returned an object without the field ${lost}, and it replaces the whole state; assign to or delete from this, and return nothing`
-  // Only stored bundles lack `initialised`. Their instances have to stay usable without a deploy.
+  // Only the bundles of earlier releases lack `initialised`. They get a warning instead of an
+  // error, because their instances have to stay usable without a new deploy.
   if (initialised === undefined) logWarning(message)
   else throw invalidState(message)
 }
@@ -214,15 +230,21 @@ export const upgradeHandlerOf = (Class, declared) => {
   const migrating = migrationHooksOf(Class)
 
   /**
-   * @param {State} state @param {State} initial @param {State} previous @param {UpgradePlan}
-   *   plan @param {Caller} [caller]
+   * Applies the plan to `state`, runs the author's onUpgrade, and returns the new state, or null if
+   * that refuses.
+   * @param {State} state
+   * @param {State} initial
+   * @param {State} previous
+   * @param {UpgradePlan} plan
+   * @param {Caller} [caller]
    */
   const upgrade = (state, initial, previous, plan, caller) => {
     const { added, renamed } = plan
     const progress = previous?.[MIGRATIONS_FIELD]
     if (progress) hideProgress(previous, progress)
-    // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on
-    // sharing. Copying here costs instructions, so nodes supply the copy.
+    // The author's onUpgrade must see `previous` unchanged while it changes `this`, unless it
+    // relies on sharing. Copying here costs instructions, so the copy that the node has put into
+    // `state` is used where there is one.
     const kept = isRecord(previous) ? { ...previous } : {}
     if (own.onUpgrade && !declared.isShared)
       for (const field of Object.keys(kept))

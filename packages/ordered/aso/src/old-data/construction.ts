@@ -48,8 +48,8 @@ export function withCurrentUpgrade(code: string): string {
 }
 
 /**
- * Makes the dry run of the constructor (`TRIAL_PAYLOAD`) mark all migrations as finished. The node
- * learns their names from those marks.
+ * Makes the dry run of the constructor (`TRIAL_PAYLOAD`) record all migrations as finished. The
+ * node learns the names of the migrations from that record.
  */
 function withMigrationsInTrial(code: string): string {
   return code.replace(

@@ -1,11 +1,14 @@
-// Reads a workflow's export `rules`. Up to 0.9.0 it chose among three sets of rules. Now it only
-// confirms a deploy over a stored version with older ones (classes/src/old-data/workflow-rules.ts).
+// Reads a workflow's `export const rules = '0.5'`. "Rules" are the semantics under which a workflow
+// runs, above all what it may do after a cancellation. Up to release 0.9.0 the export chose among
+// three sets of rules. Now all new code has the rules '0.5'. The export only confirms that the
+// author knows this, when deploying over a stored version with older rules
+// (classes/src/old-data/workflow-rules.ts).
 import type { Module } from '../bundle/module.ts'
 import { withoutTypes } from '../syntax/tree.ts'
 
 /**
- * The name of today's rules. Every bundle tells it to the engine, which then resumes no run of
- * others.
+ * The name of the current rules. Every bundle passes it to the workflow engine, which refuses to
+ * resume a run that began under other rules.
  */
 export const RULES_NAME = '0.5'
 

@@ -191,8 +191,8 @@ export interface RoomTransport {
    * Begins a join. It must not call `onUpdate` before it has returned.
    * @param dropCalls rejects the calls that wait for the join, because the user who has made them
    *   is gone
-   * @param waits if true, the link does not join. It only reports `lost` when the refusing
-   *   `onJoin`, or something that it has read, changes
+   * @param waits if true, the link does not join. It is used after a refusal, and only reports
+   *   `lost` when the class's `onJoin`, or an instance that `onJoin` has read, changes
    * @throws if the presence is invalid
    */
   join(
@@ -214,7 +214,8 @@ export interface RoomTransport {
   /** `leave` was called. The promise resolves when the connection has ended. */
   leaving?(ended: Promise<void>): void
   /**
-   * Is given each promise that the user may wait for. The test network lets time pass meanwhile.
+   * Wraps each promise that the user may await. The test network advances its simulated time until
+   * the promise settles.
    */
   during?<Result>(promise: Promise<Result>): Promise<Result>
 }
@@ -240,26 +241,32 @@ class Handle {
   readonly #transport: RoomTransport
   readonly #listeners = new Map<string | symbol, Set<Listener>>()
   readonly #peers = new Map<string, Peer>()
+  /** The cached value of `peers`. Undefined after a change. */
   #list: readonly Peer[] | undefined
   readonly #keepsTrying: boolean
   #ready = readiness()
   /** Resolves when `leave` has taken effect. */
   readonly #ended = deferred()
-  /** Calls that wait for a join. With an error, they fail instead. */
+  /**
+   * The calls that wait for a join. Each function sends its call, or rejects it if given an error.
+   */
   readonly #waiting: ((error?: RoomError) => void)[] = []
+  /** The calls in flight. */
   readonly #calls = new Set<Promise<unknown>>()
+  /** The current connection, or the attempt to join. Undefined between attempts. */
   #link: RoomLink | undefined
   /**
    * The ids of this handle's latest connections. They are not peers, although the room lists a
    * connection for a moment after it was lost.
    */
   #ownIds: readonly string[] = []
+  /** The attempts to join that have failed in a row. */
   #failures = 0
-  /** The pause before the next join. */
+  /** Aborts the pause before the next join. */
   #pause: AbortController | undefined
   /**
-   * The handle has joined or was refused before, so what the application has read may be outdated
-   * by the next join.
+   * True once the handle has joined or was refused. The next join then notifies `onMissed`, because
+   * what the application has read may be outdated by then.
    */
   #hasHistory = false
   #isLeaving = false
@@ -316,7 +323,7 @@ class Handle {
     if (!this.#isLeaving) this.#transport.leaving?.(this.#ended.promise)
     this.#isLeaving = true
     this.#pause?.abort()
-    // A call that was made before must still find the connection.
+    // The connection stays open until the calls in flight have settled.
     if (this.#calls.size === 0 || this.#link === undefined) leave()
     else void Promise.allSettled(this.#calls).then(leave)
     return this.#during(this.#ended.promise)
@@ -456,7 +463,7 @@ class Handle {
 
   /** Sets the status and the error, and tells the listeners. */
   #setStatus(status: 'joining' | 'left', error: RoomError | undefined): void {
-    // Some messages differ with each attempt, so only a new code is news.
+    // The message of an error may differ with each attempt, so only a new code counts as a change.
     if (status === this.status && error?.code === this.error?.code) return
     this.status = status
     this.error = error
@@ -519,6 +526,7 @@ function methods(call: (method: string, args: readonly unknown[]) => unknown): u
   return remote({ call: call as RoomLink['call'], watch })
 }
 
+/** The promise for `ready`. Its rejection does not count as unhandled. */
 function readiness() {
   const ready = deferred()
   ready.promise.catch(() => 'the user may follow the status instead')

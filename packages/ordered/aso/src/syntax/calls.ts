@@ -1,9 +1,7 @@
-// Follows calls through a program, to find which globals a handler can call: `Date.now` for an
-// onMerge that calls `this.expire()`, which calls `now()`.
-//
-// It knows what variables, members, classes and factories stand for, but not parameters or computed
-// names, and it takes every branch. So it suits warnings only. Nodes run it on the code of
-// strangers, so each expression is evaluated once, and each function is entered once.
+// The analysis resolves variables, members, classes and factory functions, but not parameters or
+// computed names, and it assumes that every branch is taken. So it suits warnings only. Nodes run
+// it on the code of strangers, so each expression is evaluated once, and each function is entered
+// once.
 import type { Class, Function as FunctionNode, Node } from '@babel/types'
 import type { Scopes } from './scopes.ts'
 import { childrenOf, isFunction, isMember, keyOf, lastNameIn } from './tree.ts'
@@ -20,6 +18,7 @@ interface Holder {
   readonly layers: readonly Layer[]
 }
 
+/** What an expression is known to evaluate to. Undefined stands for an unknown value. */
 type Value =
   | Holder
   /** `path` is `Date.now`, or empty for the global object. */
@@ -38,7 +37,7 @@ export interface GlobalCall {
   readonly through: string
 }
 
-/** Syntax that runs, with the `through` of its calls. */
+/** A piece of syntax that the handler may execute, with the `through` of the calls in it. */
 type Run = readonly [node: Node, through: string]
 
 /**
@@ -56,8 +55,8 @@ export class Calls {
   /** What `this` is in a method: the first object that it was read from. */
   readonly #receivers = new Map<Node | undefined, Value>()
   /**
-   * The object whose handlers run. It is `this` wherever no other is known, as in a function that
-   * gets `call(this)`.
+   * The object whose handlers run. `this` is assumed to be this object in any function without a
+   * known receiver, such as one that is invoked with `.call(this)`.
    */
   #object: Holder = { kind: 'object', layers: [] }
 
@@ -109,7 +108,10 @@ export class Calls {
     return { has: (name) => value.layers.some((layer) => layer.has(name)) }
   }
 
-  /** What a call with `count` arguments runs, apart from what earlier calls have run. */
+  /**
+   * The syntax that a call with `count` arguments executes, apart from what earlier calls in
+   * `entered` have covered.
+   */
   #enter(
     value: Value | undefined,
     count: number,
@@ -211,6 +213,7 @@ export class Calls {
     }
   }
 
+  /** The value of a variable, also of one that is destructured, as in `const { now } = Date`. */
   #variable(node: Node & { readonly name: string }, depth: number): Value | undefined {
     const declaration = this.#scopes.declarationsOf(node).at(-1)
     if (declaration === undefined) return globalAt('', node.name)
@@ -254,7 +257,10 @@ export class Calls {
     return isIdentity ? first && this.#valueOf(first, depth) : this.#valueOf(result, depth)
   }
 
-  /** An object with the members of all these, of which later ones win. */
+  /**
+   * An object with the members of all `sources`, as from `Object.assign`: later ones win. The
+   * layers in `above` win over all of them.
+   */
   #assigned(sources: readonly Node[], depth: number, above: readonly Layer[] = []): Holder {
     const below = sources.toReversed().flatMap((source) => {
       const value = this.#valueOf(source, depth)
@@ -277,6 +283,10 @@ export class Calls {
     })
   }
 
+  /**
+   * The value of `holder.name`. With `isReceiver`, a function that is found gets `holder` as its
+   * `this`.
+   */
   #memberOf(
     holder: Value | undefined,
     name: string,
@@ -300,8 +310,9 @@ function globalAt(path: string, name: string): Value {
 }
 
 /**
- * What an expression may invoke: a call its callee and its callbacks, and the read of a member its
- * getter.
+ * The functions that an expression may invoke. A call may invoke its callee and any of its
+ * arguments, as callbacks. The read of a member may invoke a getter: `callee` is then the
+ * expression itself.
  */
 function invocationsBy(
   node: Node

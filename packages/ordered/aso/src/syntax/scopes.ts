@@ -12,6 +12,7 @@ interface Declaration {
    * expression that it takes a part of.
    */
   readonly source: Node | undefined
+  /** Whether the variable gets only a part of `source`, or has no initial value. */
   readonly isPart: boolean
 }
 
@@ -47,6 +48,7 @@ export class Scopes {
    * class may inherit them, so their scope is the program.
    */
   readonly #declarations = new Map<string, Map<Node, Declaration[]>>()
+  /** The targets of all assignments, by name. */
   readonly #assigned: Map<string, Node[]>
 
   constructor(program: Node) {
@@ -100,6 +102,7 @@ export class Scopes {
     )
   }
 
+  /** Records the names that a node declares. */
   #read(node: Node, parent: Node | undefined): void {
     const block = () => this.above(node, ({ type }) => BLOCK.test(type))
     if (node.type === 'VariableDeclaration') {

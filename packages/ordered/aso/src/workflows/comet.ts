@@ -6,7 +6,10 @@ import type { Caller } from '../object.ts'
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '../remote.ts'
 import type { AnyWorkflow, RunCommands, Workflow } from './run.ts'
 
-/** All but `workflow`, `object` and `queries` exist only in a workflow. */
+/**
+ * The members of `comet` for workflows. All but `workflow`, `object` and `queries` exist only in a
+ * workflow.
+ */
 export interface WorkflowComet {
   /**
    * Returns a handle to a workflow run. A method can `start`, `signal` and `cancel` it: these are

@@ -35,8 +35,9 @@ export function workflowGroups(groups: readonly string[]): string[] {
 
 export interface CompiledWorkflow {
   readonly name: string
+  /** The module that the bundle starts from. */
   readonly entry: string
-  /** The file does not export `rules`. */
+  /** True if the file lacks `export const rules` (../old-data/workflow-rules.ts). */
   readonly hasImpliedRules: boolean
 }
 

@@ -1,8 +1,5 @@
-// A run of a workflow as its clients see it. It is a thin layer over the methods of the run's
-// instance (sandbox/src/guest/workflows/methods.js). The library, the test network and the client
-// share this file, so it runs in browsers, too.
-// The journal records the run's inputs, each as an entry. Cleanup is code that continues after a
-// cancellation.
+// A run's journal records each of its inputs as an entry. A replay runs the function again from the
+// journal. Cleanup is code that continues after a cancellation.
 
 import { type OptionNames, unknownOption } from '@halley/basics/spelling'
 import { retry } from '@halley/clock'
@@ -252,8 +249,9 @@ export interface RunMethods {
   resume(options?: ResumeOptions): RunStatus
 }
 
+/** What the library, the test network and the client each supply to `runOf`. */
 export interface RunParts {
-  /** Makes the errors that arise on this side, such as the one with which `result` rejects. */
+  /** Creates the errors that arise in this file, such as the one with which `result` rejects. */
   error(error: EndingError): Error
   /** The signal that ends the instance's watches. */
   readonly signal?: AbortSignal | undefined
@@ -262,14 +260,16 @@ export interface RunParts {
 }
 
 /**
- * How long an unknown run is waited for, in milliseconds. A method starts a run by a message, which
- * arrives a moment after the method's caller has its answer.
+ * How long a command and `result` wait for a run that does not exist yet, in milliseconds. A method
+ * starts a run by sending a message, which may arrive a moment after the method's caller has its
+ * answer.
  */
 const PATIENCE = { command: 1_000, result: 10_000 }
 
 /** Errors of a watch that waiting does not cure. */
 const FINAL = /^(?:RUN_FORBIDDEN|RUN_UNKNOWN)$/
 
+/** Builds the client's handle on a run from the remote methods of the run's instance. */
 export function runOf<W extends Workflow = AnyWorkflow>(
   instance: Remote<RunMethods>,
   parts: RunParts
@@ -364,7 +364,9 @@ export function endingError(error: RunError, cleanup: RunError | undefined): End
   return { ...error, message: error.message + remark, cleanupError: cleanup.code }
 }
 
-/** Reads all pages, and joins the bodies that they have cut. */
+/**
+ * Reads all pages of a journal. An entry whose body is split over several pages is put together.
+ */
 export async function wholeJournal(
   read: (from: Omit<JournalPage, 'entries'>) => Promise<JournalPage>
 ): Promise<JournalEntry[]> {
