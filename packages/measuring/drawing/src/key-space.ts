@@ -9,6 +9,7 @@
 
 import { element, type SvgElement } from './svg.ts'
 
+/** A node, as the drawing shows it. */
 export interface Place {
   readonly id: string
   /** Shown beside the node. */
@@ -16,7 +17,9 @@ export interface Place {
   /** In the key space, from 0 to 1. */
   readonly position: number
   readonly isUp: boolean
-  /** What is wrong with a node that is up, but sick. */
+  /**
+   * Set if the node is up but has a problem, which the text describes. It is then marked "sick".
+   */
   readonly ailment?: string
 }
 
@@ -44,12 +47,12 @@ const LABEL_RADIUS = RADIUS + 22
 /** Inside the circle, so that no node covers the key. */
 const KEY_RADIUS = 0.7 * RADIUS
 
-/** With more nodes, only those with a copy have names. */
+/** If there are more nodes than this, only those that hold a copy are labelled. */
 const NAMED_NODES = 24
 
 /**
- * The distance between labels, as a fraction of the circle: the width of a name, or less if many
- * have to fit.
+ * The least distance between labels, as a fraction of the circle. It is `wanted`, the width of a
+ * name, and shrinks down to `least` if many labels have to fit.
  */
 const NAME_GAP = { wanted: 0.07, least: 0.04 }
 
@@ -190,8 +193,8 @@ function drawHop(from: Point | undefined, to: Point | undefined, order: number):
 const HOP_MS = 500
 
 /**
- * How a node is marked that is down or sick. The dashes and the word tell them apart without the
- * colour.
+ * How a node that is down or sick is marked, or undefined for a healthy one. The dashes and the
+ * word tell the two states apart without the colour.
  */
 function troubleOf({ isUp, ailment }: Place) {
   if (!isUp) return { word: 'down', colour: COLOURS.bad, dashes: '3 2.5', reason: 'down' }

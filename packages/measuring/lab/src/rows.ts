@@ -200,6 +200,7 @@ export interface ObjectResults {
   readonly isOpen?: boolean
 }
 
+/** What a runner reports its rows to. */
 export interface Recorder {
   lookup(row: LookupRow): void
   node(row: NodeRow): void

@@ -1,5 +1,10 @@
-// Chooses the runner: a model of the overlay, whole simulated nodes, or real ones. Each runner is
-// loaded when it is needed.
+// Chooses the runner, the function that executes one run of an experiment (`Runner` in rows.ts):
+//
+//   overlay/run.ts   a fast model of routing alone (`depth: overlay`)
+//   nodes/run.ts     whole simulated nodes, with the production code (`depth: nodes`)
+//   local/run.ts     real nodes on this machine (`--on local`)
+//
+// The files in results/ call this. Each runner is loaded only when it is needed.
 import type { Place } from './experiment/limits.ts'
 import type { Settings } from './experiment/settings.ts'
 import type { Runner } from './rows.ts'

@@ -40,8 +40,8 @@ type ClientOperation =
   | { readonly kind: 'get' | 'put'; readonly object: number }
 
 /**
- * A node that leaves a ring gracefully waits to hand its copies to homes that are down. After this
- * time it is switched off.
+ * A node that leaves a ring gracefully hands its copies to their new homes, and waits for those
+ * that are down. After this time it is switched off anyway.
  */
 export const HANDOVER_MS = 60_000
 
@@ -58,7 +58,7 @@ export class Script {
   /** Objects that are stored before the run: 0, 1 and so on. */
   readonly objects: number
   readonly #size: Draw | undefined
-  /** An event is a function that carries it out, and returns its steps. */
+  /** The pending events. Each is a function that updates this schedule, and returns its steps. */
   readonly #queue = new Queue<() => Iterable<ScriptStep>>()
   readonly #random: Readonly<Record<'churn' | 'work' | 'nat' | 'graceful', Prng>>
   readonly #online: number[] = []

@@ -43,7 +43,7 @@ export class Users {
     known.dropped++
   }
 
-  /** How many of the first `before` puts are missing in an answer. */
+  /** How many of the object's first `before` puts are not covered by the context of an answer. */
   missedBy(context: VersionVector, key: string, before: number): number {
     const { puts, dropped } = this.#known(key)
     return puts.slice(0, Math.max(0, before - dropped)).filter((put) => !descends(context, put))

@@ -1,6 +1,6 @@
-// Records how long each new neighbour stays, at Comet's default interval of ten minutes. Only nodes
-// that arrive early enough to be followed for the full time count. Otherwise the end of the run
-// would favour short lifetimes.
+// A measuring object that records how long each new neighbour stays. It looks at Comet's default
+// interval of ten minutes. Only nodes that arrive within ENROL_MS count, because they can be
+// followed for the full FOLLOW_MS. Otherwise the end of the run would favour short lifetimes.
 const EVERY_MS = 600_000
 const ENROL_MS = 36 * 3_600_000
 const FOLLOW_MS = 12 * 3_600_000

@@ -1,6 +1,7 @@
-// Repeats the evaluation of the Comet paper. Three ordinary experiments get a result folder each,
-// so they resume and can be changed like any other. One real node is measured besides
-// (one-node.ts), and a report sets all figures beside the paper's numbers (figures.ts).
+// `halley lab comet`: repeats the evaluation of the Comet paper. It runs three ordinary
+// experiments, each into a result folder of its own, so they resume and can be changed like any
+// other. It also measures one real node (one-node.ts). A report then compares all figures with the
+// paper's numbers (figures.ts).
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { escaped } from '@halley/drawing'
@@ -36,7 +37,10 @@ export interface CometOptions
   readonly progress: CometProgress
 }
 
-/** The file of each experiment, and what a quick trial changes in it. */
+/**
+ * The file of each experiment, and what a quick trial changes in it. `inside` and `outside` both
+ * measure the lifetimes of nodes: by an object in the DHT, and by a prober outside it.
+ */
 const EXPERIMENTS = {
   tracker: {
     file: 'comet/tracker.yaml',
@@ -95,8 +99,8 @@ export async function evaluateComet(options: CometOptions) {
     }),
     trackerPart(samplesOf('tracker', await columnOf(join(folder, 'tracker'), 'lookups', 'named')))
   ]
-  // The other kinds of warning are about single runs and their lookups, which the figures do not
-  // show.
+  // Only the warnings of the kind `run` are shown. The others are about single runs and their
+  // lookups, which the figures do not show.
   const warnings = Object.entries(studies).flatMap(([name, study]) =>
     warningsOf(study).flatMap(({ kind, text }) => (kind === 'run' ? `${name}: ${text}` : []))
   )

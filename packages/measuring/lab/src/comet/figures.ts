@@ -1,6 +1,6 @@
-// The four figures of the Comet paper (Geambasu and others, OSDI 2010), from the measurements of
-// evaluation.ts. Each number of the paper says whether its text states it, or it was read off a
-// figure or derived.
+// Builds the four figures of the Comet paper (Geambasu and others, OSDI 2010) from the measurements
+// of evaluation.ts. Each number that is quoted from the paper has a `basis`, which says whether the
+// text states it, or it was read off a figure or derived.
 import { BASES, type Basis } from '../experiment/expectations.ts'
 import { cdfOf } from '../results/object-figures.ts'
 import type { Expected, Figure, Series } from '../results/plot.ts'
@@ -8,8 +8,8 @@ import { mean, quantile } from '../results/statistics.ts'
 import type { Latency, Memory, Throughput } from './one-node.ts'
 
 /**
- * A number of the paper, and the range of Halley's over the swept settings, or over the rounds of a
- * benchmark.
+ * A number from the paper, and the range of Halley's results for it. The range covers the swept
+ * settings, or the rounds of a benchmark.
  */
 export interface Compared {
   readonly what: string
@@ -21,6 +21,7 @@ export interface Compared {
   readonly high: number
 }
 
+/** One figure of the paper, with the numbers that are compared for it. */
 export interface Part {
   readonly figure: Figure
   readonly compared: readonly Compared[]
@@ -42,7 +43,7 @@ function quote(paper: number, basis: Basis, detail?: string): Quoted {
   }
 }
 
-/** The loop whose rate is compared. */
+/** The turns of the long handler's loop (one-node.ts), whose rate is compared with the paper's. */
 const LONG_TURNS = 100_000
 
 const PAPER = {
@@ -70,7 +71,7 @@ const PAPER = {
 }
 
 const HOUR = 3_600_000
-/** The object inside follows a node for this long. */
+/** How long the measuring object follows a node (experiments/comet/lifetimes.aso.js). */
 const FOLLOWED_HOURS = 12
 
 const published = (x: number, y: number): Expected => ({ x, y, isPublished: true })
@@ -146,8 +147,8 @@ export function memoryPart(all: readonly Memory[]): Part {
   const fullOf = (isActive: boolean) =>
     all.flatMap((one) => (one.isActive === isActive ? one.steps.slice(-1) : []))
   const [full, plain] = [fullOf(true), fullOf(false)]
-  // The paper compares whole processes with short values. Only the first node was measured alone in
-  // its process.
+  // The paper compares the size of whole processes that store short values. Only the first node was
+  // measured alone in its process, so its empty heap is the baseline for both kinds of value.
   const footprintOf = ([short]: typeof full) => all[0]!.emptyBytes + short!.bytes
   return {
     figure: {

@@ -8,7 +8,7 @@ import { quantile } from '../results/statistics.ts'
 
 /** The paper's concurrent operations. */
 const IN_FLIGHT = 8
-/** V8 takes several seconds to compile the request path. */
+/** The warm-up rounds are needed because V8 takes several seconds to compile the request path. */
 const ROUNDS = { warmUp: 3, measured: 3 }
 /**
  * The paper's "instructions" are turns of this loop (`LuaNodeWorkload` in the authors' source,
@@ -22,7 +22,7 @@ const LOOP = `export default { turns: 0, onGet() {
   return last
 } }`
 const TURNS = [0, 10, 100, 1_000, 10_000, 100_000]
-/** The paper states the latency of these. */
+/** The loop lengths for which the paper states a latency. */
 const TIMED_TURNS = [100, 1_000_000]
 /** A round of latencies has at least this many gets, so that it has a p90. */
 const MIN_TIMED = 10
@@ -44,6 +44,7 @@ export interface Latency {
 }
 
 export interface Memory {
+  /** Whether the node holds objects with a handler, or plain values. */
   readonly isActive: boolean
   readonly valueBytes: number
   /** The heap and its buffers before the node is filled. */
@@ -88,7 +89,7 @@ export async function measureThroughput(
   }
 }
 
-/** One get is in flight, because the paper has a hardware thread for each of its eight. */
+/** Measures with one get in flight. The paper has eight, but also a hardware thread for each. */
 export async function measureLatency(roundMs: number, signal: AbortSignal): Promise<Latency[]> {
   const node = await startNode()
   try {
@@ -118,8 +119,8 @@ export async function measureLatency(roundMs: number, signal: AbortSignal): Prom
 }
 
 export async function measureMemory(objects: number, signal: AbortSignal): Promise<Memory[]> {
-  // All nodes run to the end. The garbage of a stopped one could be freed while the next is
-  // measured.
+  // No node is stopped before all are measured. The garbage of a stopped node could be freed during
+  // the next measurement, and distort it.
   const nodes: HalleyNode[] = []
   const results: Memory[] = []
   try {
@@ -167,7 +168,7 @@ async function liveBytes(): Promise<number> {
   return heapUsed + arrayBuffers
 }
 
-/** Of all threads. */
+/** The CPU time of the process, with all its threads. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage()
   return (user + system) / 1_000

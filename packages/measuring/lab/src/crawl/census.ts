@@ -1,6 +1,9 @@
-// Derives the figures of a crawl from its visits (crawl.ts). A node is `up` if a visit has sighted
-// it (`sightingsIn`). It is `unreachable` if all of its addresses that were dialled were silent,
-// closed or another node's. Any other node is `unknown`.
+// Derives the figures of a crawl from its visits (crawl.ts). The census gives each node a state:
+//
+//   up            it has answered a visit (see `sightingsIn`)
+//   unreachable   at each address that was dialled, there was silence, a closed port or another
+//                 node
+//   unknown       any other case
 
 import { defined } from '@halley/basics'
 import { sharedPrefixBits } from '@halley/membership'
@@ -13,7 +16,7 @@ import type { Walker } from './walker.ts'
 export interface CountedNode extends FoundNode {
   readonly state: 'up' | 'unreachable' | 'unknown'
   readonly outcome: Visit['outcome'] | 'NO_ADDRESS'
-  /** The visit that has shown most of a node that is up. */
+  /** For a node that is up: the visit that has read the most of its routing table. */
   readonly answer?: Visit
   /** The visits to its addresses. */
   readonly visits: readonly Visit[]
@@ -21,10 +24,12 @@ export interface CountedNode extends FoundNode {
 
 export type Census = ReadonlyMap<string, CountedNode>
 
+/** The outcomes which show that a node is not at an address. */
 const ABSENT: readonly string[] = ['OTHER_ID', 'REFUSED', 'TIMEOUT']
 /**
- * Most nodes also list addresses of their own local network, or of an IP version or a transport
- * that the crawler lacks.
+ * The outcomes of addresses that the crawler has skipped. They say nothing about the node: most
+ * nodes also list addresses of their own local network, or of an IP version or a transport that the
+ * crawler lacks.
  */
 export const NOT_DIALLED: readonly string[] = ['OUT_OF_RANGE', 'NO_ROUTE', 'UNSUPPORTED_TRANSPORT']
 
@@ -80,7 +85,7 @@ export function takeCensus({ nodes, visits }: Observations): Census {
 function judgeUnanswered(
   outcomes: readonly Visit['outcome'][]
 ): Pick<CountedNode, 'state' | 'outcome'> {
-  // A single dialled address at which the node may be up leaves its state open.
+  // If one dialled address had an unclear outcome, the node may be up there, so it is `unknown`.
   const doubt = outcomes.find((one) => !ABSENT.includes(one) && !NOT_DIALLED.includes(one))
   if (doubt !== undefined) return { state: 'unknown', outcome: doubt }
   const absence = outcomes.find((one) => ABSENT.includes(one))
@@ -88,13 +93,14 @@ function judgeUnanswered(
   return { state: 'unknown', outcome: outcomes[0] ?? 'NO_ADDRESS' }
 }
 
+/** Ranks visits by how much of the routing table they have read. */
 function worthOf({ outcome, neighbors }: Visit): number {
   return outcome === 'READ' ? Number.POSITIVE_INFINITY : (neighbors?.length ?? -1)
 }
 
 /**
- * Reports a lookup for each node that the crawl has come to, and a node's row for each one that is
- * up.
+ * Writes a crawl as the rows of an experiment (../rows.ts): a lookup row for each node that the
+ * crawl has visited, and a node row for each node that is up.
  */
 export function recordRows(
   census: Census,
@@ -140,7 +146,7 @@ export function recordRows(
   }
 }
 
-/** Says what the figures leave out. */
+/** The warnings about what the figures leave out. */
 export function* gapsIn(census: Census): Generator<string> {
   const nodes = [...census.values()]
   const visited = nodes.filter((node) => !isUnvisited(node))
@@ -167,13 +173,15 @@ export function entriesIn(census: Census): Record<CountedNode['state'], number> 
 }
 
 /**
- * Why a crawl that has run to its end found so few nodes. Undefined if it found none, or enough.
+ * A warning if a finished crawl has found suspiciously few nodes, with the likely reason. Undefined
+ * if it found none, or enough.
  */
 export function whyFew(census: Census, walker: Walker): string | undefined {
   const reasons = [whyAlone(census, walker), whySmall(census, walker)]
   return reasons.filter(Boolean).join('; ') || undefined
 }
 
+/** A warning if only one node has answered. */
 function whyAlone(
   census: Census,
   walker: Pick<Walker, 'protocol' | 'offered'>
@@ -240,7 +248,7 @@ export function agentsIn(census: Census): Agents {
   )
 }
 
-/** Its outcome, with the detail. */
+/** The outcome of a visit and its detail, as text. */
 export function describeVisit(visit: Visit | undefined): string {
   const { outcome = 'STOPPED', detail } = visit ?? {}
   return detail === undefined ? outcome : `${outcome}, ${detail}`

@@ -28,8 +28,8 @@ export interface Visit extends Readonly<Traffic> {
   readonly expected?: string | undefined
   readonly id?: string
   /**
-   * `READ`: the whole table was read. `ANSWERED`: the table was left to another visit, or is beyond
-   * the limit.
+   * `READ`: the whole table was read. `ANSWERED`: the node has answered, but its table was not
+   * read, because another visit reads it or because the crawl has reached its limit.
    */
   readonly outcome: 'READ' | 'ANSWERED' | Failure['outcome']
   readonly detail?: string
@@ -45,7 +45,7 @@ export interface Visit extends Readonly<Traffic> {
 /** A node that the crawler has heard of. */
 export interface FoundNode {
   readonly id: string
-  /** Its distance from the start of the crawl. */
+  /** The number of routing tables through which it was found, counted from the start addresses. */
   readonly hops: number
   readonly addresses: string[]
 }
@@ -57,25 +57,30 @@ export interface Observations {
   readonly isLimited: boolean
 }
 
+/** An address to visit, with the id under which it was listed. */
 interface Lead {
   readonly address: string
   readonly id?: string | undefined
   readonly hops: number
-  /** The first visit has waited in vain for an answer. */
+  /** Set for a second visit if the first one has timed out. The second then gives up sooner. */
   readonly wasSilent?: boolean
 }
 
 /**
- * This many visits may always be in flight. More begin only while the machine has room for them.
+ * This many visits may always be in flight. More begin only if the machine has CPU and sockets to
+ * spare.
  */
 const ASSURED_VISITS = 128
 /**
- * A crawler whose event loop lags by more is short of CPU. Further visits would time out, and make
- * live nodes look dead.
+ * If the event loop lags by more than this, the crawler is short of CPU. Further visits would time
+ * out, and make live nodes look dead.
  */
 const MAX_LAG_MS = 200
 const POLL_MS = 50
-/** More addresses of one node are ignored, so that a false entry cannot occupy the crawler. */
+/**
+ * A node's addresses beyond this number are ignored, so that one false entry cannot keep the
+ * crawler busy.
+ */
 const MAX_ADDRESSES = 64
 /** Outcomes that a second visit would not change. */
 const FINAL: readonly Visit['outcome'][] = [
@@ -87,7 +92,7 @@ const FINAL: readonly Visit['outcome'][] = [
   'TABLE_TOO_LARGE'
 ]
 
-/** Visits the addresses breadth first, and then once more each one whose visit has failed. */
+/** One crawl. It visits the addresses breadth first, and then retries each failed visit once. */
 export class Crawl implements Observations {
   readonly nodes = new Map<string, FoundNode>()
   readonly visits: Visit[] = []
@@ -95,6 +100,7 @@ export class Crawl implements Observations {
   readonly #walker: Walker
   readonly #options: CrawlOptions
   readonly #began = steadyMs()
+  /** The queues of first and of second visits. */
   readonly #leads: Lead[] = []
   readonly #failed: Lead[] = []
   /** The addresses that have had a first visit, or will get none. */
@@ -135,7 +141,8 @@ export class Crawl implements Observations {
       else secondVisits++
       if (isFirst && (this.#tried.has(lead.address) || this.#read.has(lead.id ?? ''))) continue
       this.#tried.add(lead.address)
-      // Idle time earns no burst of visits.
+      // The next visit is due one interval later. Time in which the crawler was idle is not made up
+      // for by a burst of visits.
       dueAt = Math.max(dueAt, steadyMs() - POLL_MS) + 1_000 / rate
       const work = this.#visit(lead)
         .then((visit) => {
@@ -152,8 +159,8 @@ export class Crawl implements Observations {
   }
 
   /**
-   * A visit to a dead address waits for seconds and costs next to nothing, so a fixed number of
-   * visits in flight would undercut the rate.
+   * Whether another visit may begin. There is no fixed maximum: a visit to a dead address waits for
+   * seconds and costs next to nothing, so a maximum would keep the crawl below its rate.
    */
   #hasRoom(inFlight: number, pollEndsAt: number): boolean {
     if (inFlight < ASSURED_VISITS) return true
@@ -170,7 +177,10 @@ export class Crawl implements Observations {
     return rounded(steadyMs() - this.#began)
   }
 
-  /** Undefined if the node is beyond the limit. */
+  /**
+   * Records a node, and queues its new addresses. Returns undefined if the node is new and the
+   * crawl has reached its limit.
+   */
   #discover({ id, addresses }: Contact, hops: number): FoundNode | undefined {
     if (!this.nodes.has(id) && this.nodes.size >= this.#options.limit) {
       this.isLimited = true
@@ -186,6 +196,7 @@ export class Crawl implements Observations {
     return node
   }
 
+  /** Queues an address for a visit. If it cannot be dialled, records the reason at once. */
   #follow(lead: Lead): void {
     const { address, id: expected } = lead
     if (this.#tried.has(address)) return
@@ -227,7 +238,8 @@ export class Crawl implements Observations {
     this.#read.add(id)
     const { contacts, failure } = await readRoutingTable(link, this.#walker.positionOf)
     if (failure !== undefined) this.#read.delete(id)
-    // All tables share the string of a node's id, which saves most of their memory.
+    // The id is taken from the known node, so that all tables share one string for it. That saves
+    // most of their memory.
     const neighbors = contacts.map((contact) => (this.#discover(contact, hops + 1) ?? contact).id)
     const mayBeHidden = neighbors.length === 0 && this.#walker.withholding !== undefined
     return { outcome: mayBeHidden ? 'NO_ENTRIES' : 'READ', ...failure, neighbors }

@@ -35,8 +35,8 @@ export function* graphOf(census: Census): Generator<string> {
     })
     yield `<node id="${escaped(node.id)}">${data.join('')}</node>\n`
   }
-  // Without the nodes beyond the crawl's limit, the tables that name them would look smaller than
-  // they are.
+  // Nodes beyond the crawl's limit are in routing tables, but not in the census. They are added
+  // here, because the tables that name them would otherwise look smaller than they are.
   const named = new Set(census.values().flatMap(({ answer }) => answer?.neighbors ?? []))
   for (const id of named)
     if (!census.has(id))

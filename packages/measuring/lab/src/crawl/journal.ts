@@ -1,6 +1,6 @@
 // Keeps a crawl's observations on disk as they arrive, because a live network cannot be measured
-// again. A journal has a line of JSON for each. While it is open, no other crawler can use its
-// folder.
+// again. A journal has one line of JSON for each observation. While it is open, it locks its folder
+// against other crawlers.
 import {
   closeSync,
   createReadStream,
@@ -16,12 +16,12 @@ import { isPlainObject } from '@halley/model'
 import { LabError } from '../errors.ts'
 
 const NEWLINE = 10
-/** A visit names a few thousand neighbours at most. */
+/** A longer line is damage: a visit names a few thousand neighbours at most. */
 const LINE_BYTES = 16 * 1024 * 1024
 export const LOCK = '.lock'
 
 export class Journal<Line extends object> {
-  /** The lines that `replay` has skipped. */
+  /** The number of damaged lines that `replay` has skipped. */
   damaged = 0
   readonly #folder: string
   readonly #path: string
@@ -61,7 +61,7 @@ export class Journal<Line extends object> {
    * removed.
    */
   async replay(add: (line: Line) => void): Promise<void> {
-    // The unfinished line. Beyond the limit it is only measured, because it is damage.
+    // The line that is being read. Beyond LINE_BYTES, its bytes are only counted, and not kept.
     let parts: Buffer[] = []
     let length = 0
     const extend = (part: Buffer): void => {
@@ -84,12 +84,12 @@ export class Journal<Line extends object> {
     if (length > 0) ftruncateSync(this.#file, fstatSync(this.#file).size - length)
   }
 
-  /** The line then survives a kill. @throws LabError FILE_UNWRITABLE */
+  /** Writes a line, which then survives a kill of the process. @throws LabError FILE_UNWRITABLE */
   append(line: Line): void {
     writing(this.#folder, () => writeFileSync(this.#file, `${JSON.stringify(line)}\n`))
   }
 
-  /** The lines then also survive a power failure. @throws LabError FILE_UNWRITABLE */
+  /** Makes the lines survive a power failure as well. @throws LabError FILE_UNWRITABLE */
   sync(): void {
     writing(this.#folder, () => fdatasyncSync(this.#file))
   }

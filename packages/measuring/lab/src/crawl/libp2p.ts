@@ -22,8 +22,8 @@ export interface KadDhtOptions {
   /** The crawler's agent string. */
   readonly agent: string
   /**
-   * The name of the protocol. Default: that of the first node that answers. Of several, the one in
-   * which it names most nodes.
+   * The name of the protocol. Default: the one that the first answering node serves. If that node
+   * serves several, the one in which it names the most nodes.
    */
   readonly protocol?: string | undefined
 }
@@ -44,11 +44,11 @@ const MAX_PROTOCOLS = 8
 /** Plain TCP, or a name that may stand for it. */
 const DIALABLE = /^\/(?:(?:ip[46]|dns[46]?)\/[^/]+\/tcp\/\d+|dnsaddr\/[^/]+)(?:\/p2p\/\w+)?$/
 /**
- * Another node has answered at an address with an id. The library gives this the same error code as
- * any failed handshake.
+ * The message of the error when the node at an address has another id than expected. The library
+ * gives that error the same code as any failed handshake.
  */
 const WRONG_PEER = /does not match expected remote identity/
-/** By the code or name of an error. */
+/** The outcome of a visit, by the code or the name of its error. */
 const OUTCOMES: Readonly<Record<string, Failure['outcome']>> = {
   ECONNREFUSED: 'REFUSED',
   ETIMEDOUT: 'TIMEOUT',
@@ -60,11 +60,14 @@ const OUTCOMES: Readonly<Record<string, Failure['outcome']>> = {
   UnsupportedProtocolError: 'NO_PROTOCOL'
 }
 
-/** @throws HalleyError BAD_MULTIADDR */
+/**
+ * Starts a libp2p node that only dials, and returns it as a Walker.
+ * @throws HalleyError BAD_MULTIADDR
+ */
 export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promise<Walker> {
   const start = bootstrap.map((address) => ({ id: idIn(address), address }))
-  // Nodes also advertise their private addresses. The crawler must not dial those in its own local
-  // network.
+  // The crawl stays in the address ranges of its start addresses. Nodes also advertise private
+  // addresses, and dialling those would reach the crawler's own local network.
   const scopes = new Set(bootstrap.map((address) => scopeOf(multiaddr(address))))
   if (scopes.has('name')) scopes.add('public')
   const libp2p = await createLibp2p({
@@ -85,6 +88,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     services: { identify: identify({ runOnConnectionOpen: false }) },
     nodeInfo: { userAgent: agent }
   })
+  // `offered` has the DHT protocols of the first node that serves any, and `spoken` is the one that
+  // the crawl uses.
   let spoken = protocol
   let offered: readonly string[] = []
   const keyNear = createKeyFinder()
@@ -97,8 +102,9 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
   }
 
   /**
-   * An IPFS node serves one DHT for the Internet and one for its LAN, and either may be empty or
-   * out of range.
+   * Chooses among a node's DHT protocols the one in which it names the most dialable nodes. An IPFS
+   * node serves one DHT for the Internet and one for its LAN, and either may be empty or out of
+   * range.
    */
   const fullest = async (
     names: readonly string[],
@@ -164,7 +170,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
       'DIAL_FAILED',
       isBrief ? BRIEF_DIAL_MS : TIMEOUT_MS
     )
-    // An overloaded node accepts the connection, and gets no further.
+    // If the node has accepted the TCP connection, the failure is one of the handshake, and the
+    // node does not count as absent. An overloaded node behaves like that.
     if ('outcome' in connection) {
       const outcome = WRONG_PEER.test(connection.detail ?? '') ? 'OTHER_ID' : 'HANDSHAKE_FAILED'
       return acceptedAt === undefined ? connection : { ...connection, outcome }
@@ -242,8 +249,9 @@ function scopeOf(address: Multiaddr): string {
 }
 
 /**
- * Returns a function that finds a key whose position shares `bits` leading bits with a given one. A
- * position is a hash, so that takes about 2^bits tries, which are kept for later calls.
+ * Returns a function that finds a key whose position shares `bits` leading bits with a given
+ * position. A request carries a key, and its position is the key's hash, so the search takes about
+ * 2^bits tries. All tries are remembered for later calls.
  */
 function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array | undefined {
   const prefixOf = (position: Uint8Array) =>

@@ -113,7 +113,8 @@ export async function reportInterrupted(folder: string): Promise<Crawled> {
     const why = existsSync(join(folder, MANIFEST)) ? 'has its report already' : 'has no crawl'
     throw new LabError('RESULTS_INVALID', `${folder} ${why}`, { folder })
   }
-  // This makes it a distinct run from one that the crawl may have left.
+  // The time of the report is added, so that it does not count as the same run as one that the
+  // killed crawl may have left in the folder.
   const settings: About = { ...settingsIn(folder), reported: new Date(wallMs()).toISOString() }
   const journal = await Journal.open<Visit>(folder, VISITS)
   try {
@@ -145,7 +146,10 @@ function isInterrupted(folder: string): boolean {
   return [VISITS, SETTINGS, RUNS].every(has) && !has(MANIFEST)
 }
 
-/** Gives a killed crawl its report, in a subfolder, so that a new one can take its place. */
+/**
+ * Moves a killed crawl into a subfolder and writes its report there, so that a new crawl can use
+ * the folder. Returns the subfolder.
+ */
 async function moveAside(folder: string): Promise<string> {
   // This fails if the crawl is still running.
   await (await Journal.open(folder, VISITS)).close()
@@ -172,8 +176,8 @@ function settingsIn(folder: string): About {
 }
 
 /**
- * The nodes that the visits name. Addresses that were not visited are lost, and so their nodes are
- * unknown.
+ * Rebuilds what a killed crawl had observed from its visits. The journal has the addresses only of
+ * nodes that were visited, so all other nodes count as `unknown`.
  */
 function observationsOf(visits: readonly Visit[]): Observations {
   const nodes = new Map<string, FoundNode>()
@@ -192,6 +196,7 @@ function observationsOf(visits: readonly Visit[]): Observations {
   return { nodes, visits, isLimited: false }
 }
 
+/** Writes a result folder by running `observe` as the only run of an experiment. */
 async function writeResults(
   settings: About,
   options: Pick<RunOptions, 'folder' | 'progress' | 'replace'>,

@@ -22,7 +22,8 @@ export async function readRoutingTable(
     failure: { outcome, ...(detail && { detail }) }
   })
   const own = positionOf(link.id)
-  // Each region is a prefix. The list grows while it is read.
+  // A region is the part of the key space with the first `bits` bits of `position`. The loop also
+  // visits the regions that it adds.
   const regions = [{ position: own, bits: 8 * own.length }]
   for (const [queries, { position, bits }] of regions.entries()) {
     if (queries === MAX_QUERIES || found.size > MAX_CONTACTS)
@@ -34,14 +35,16 @@ export async function readRoutingTable(
     for (const [id, same] of named)
       found.set(id, { id, addresses: same.flatMap(({ addresses }) => addresses) })
     if ('outcome' in answer) return partial(answer)
-    // The only contact of a table is the nearest to every target, and would be followed to its last
-    // bit.
+    // An answer with at most one contact, which is known already, opens no further regions. The
+    // only contact of a table is the nearest to every target, and would otherwise be followed to
+    // its last bit.
     if (named.size < 2 && found.size === before) continue
     const shared = [...named.keys()]
       .map((id) => sharedPrefixBits(answer.target, positionOf(id)))
       .sort((a, b) => a - b)
-    // The first answer shows how deep the buckets go. Its median is used, because some programs
-    // fill an answer up with far contacts.
+    // The regions that the answer has not covered differ from its target first at the bits `from`
+    // to `to`. The first answer, for the node's own position, shows how deep the buckets go. Its
+    // median is used, because some implementations pad an answer with far contacts.
     const [from, to = 0] = queries === 0 ? [0, shared[(shared.length - 1) >> 1]] : [bits, shared[0]]
     for (let bit = from; bit <= to; bit++)
       regions.push({ position: flipped(answer.target, bit), bits: bit + 1 })

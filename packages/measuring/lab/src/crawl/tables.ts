@@ -1,5 +1,5 @@
-// The parts of a report that count a crawl's nodes and their software. Strangers choose their agent
-// strings, so those are cleaned here.
+// The sections of a report that count a crawl's nodes and their software. A node's agent string
+// names its software. Strangers choose those strings, so they are sanitised here.
 import { shown } from '../results/metrics.ts'
 import { marked, section, table } from '../results/report.ts'
 import { sum } from '../results/statistics.ts'
@@ -36,8 +36,8 @@ export function softwareSection(agents: Agents, note: string): string {
 }
 
 /**
- * One line of limited length, without the characters that XML refuses, or that turn the text around
- * it.
+ * An agent string as one line of limited length. Characters that XML refuses, or that change the
+ * direction of the surrounding text, are replaced.
  */
 export function plainAgent(agent: string, length = MAX_CHARACTERS): string {
   const cut = agent.length > length ? `${agent.slice(0, length)}…` : agent

@@ -1,5 +1,5 @@
-// What the crawler (crawl.ts) needs of a DHT's protocol. libp2p.ts implements it for kad-dht, and
-// the BitTorrent package for Mainline.
+// The interface through which the crawler (crawl.ts) speaks a DHT's protocol, called a Walker.
+// libp2p.ts implements it for kad-dht, and the BitTorrent package for Mainline.
 
 /** An entry of a routing table. */
 export interface Contact {
@@ -58,16 +58,19 @@ export interface Link {
 export interface Walker extends AsyncDisposable {
   /** Where the crawl begins. */
   readonly start: readonly { readonly address: string; readonly id?: string }[]
-  /** Set if the protocol's nodes may hold entries back. A small table then proves nothing. */
+  /**
+   * Set if the protocol's nodes may leave entries out of their answers. A small table then does not
+   * prove that the network is small.
+   */
   readonly withholding?: {
-    /** The contacts in an answer of a node that knows enough of them, and hides none. */
+    /** The number of contacts in the answer of a node that knows enough of them, and hides none. */
     readonly fullAnswer: number
-    /** Which nodes do so, as a clause for a warning. */
+    /** An example of such nodes, as a clause for a warning. */
     readonly example: string
   }
   /** The name of the protocol, if it is negotiated with the first node that answers. */
   protocol?(): string | undefined
-  /** The protocols among which that one was chosen. */
+  /** The protocols among which `protocol` was chosen. */
   offered?(): readonly string[]
   /** A node's position in the key space. */
   positionOf(id: string): Uint8Array
@@ -76,7 +79,9 @@ export interface Walker extends AsyncDisposable {
   /** Whether the process can open more sockets, if each visit needs its own. */
   hasSpareSockets?(): boolean
   /**
-   * @param isBrief gives up sooner if nobody answers, because an earlier visit has waited in full
+   * Dials an address, and waits for the first answer.
+   * @param isBrief gives up sooner, because an earlier visit has already waited for the full
+   *   timeout
    */
   open(
     address: string,

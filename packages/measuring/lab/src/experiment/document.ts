@@ -37,7 +37,10 @@ export interface Entry {
 export const MAX_CHARACTERS = 1_000_000
 export const TOO_LONG = 'the file is longer than 1 MB'
 
-/** The parser takes up to a kilobyte for each. A value with its signs and blanks has about four. */
+/**
+ * The parser needs up to a kilobyte of memory for each token. One value, with its punctuation and
+ * blanks, has about four tokens.
+ */
 const MAX_TOKENS = 150_000
 const TOO_MANY = `the file has more than ${MAX_TOKENS} tokens of YAML; split the experiment`
 

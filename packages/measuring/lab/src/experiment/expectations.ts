@@ -1,5 +1,5 @@
-// The sections `measure` and `expect` of an experiment file: which metrics its runs have, and what
-// these should be.
+// Reads two sections of an experiment file: `measure`, which lists further metrics for its runs,
+// and `expect`, which says what values the metrics should have.
 import { defined } from '@halley/basics'
 import { isMap, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
@@ -27,11 +27,11 @@ export interface Expectation {
   readonly text: string
   /** Its line in the experiment's file. */
   readonly line: number
-  /** Whether the expectation is from the experiment's source. */
+  /** Whether the number is quoted from the experiment's `source`, such as a paper. */
   readonly isPublished: boolean
   /** How the number was taken from the source, if the file says so. */
   readonly basis?: Basis
-  /** Why the lab is known to miss it. */
+  /** The file's explanation, if the lab is known to miss this expectation. */
   readonly missed?: string
 }
 

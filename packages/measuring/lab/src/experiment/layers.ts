@@ -1,6 +1,6 @@
-// Reads the layers of an experiment file. A layer is the fields that one place sets: the top level,
-// a variant, a value of a sweep, or a phase. Each value is checked by itself here. resolve.ts puts
-// the layers on top of each other, and checks how their values fit together.
+// Reads the layers of an experiment file. A layer is the set of fields that one place in the file
+// sets: the top level, a variant, a value of a sweep, or a phase. Each value is checked by itself
+// here. resolve.ts merges the layers, and checks how their values fit together.
 import { dirname, resolve } from 'node:path'
 import { isScalar, isSeq, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
@@ -40,6 +40,7 @@ export class LayerReader {
   }
 
   /**
+   * Reads one layer from the entries of a mapping. Faults are added to the document.
    * @param sections further names that are allowed beside the fields, for the hint after a wrong
    *   name
    */
@@ -78,6 +79,7 @@ export class LayerReader {
     return layer
   }
 
+  /** Parses the value of one field. If it is invalid, adds a fault and returns undefined. */
   value(path: string, field: Field<unknown>, { value, line }: Entry): LayerValue | undefined {
     const written = scalarText(value)
     const refuse = (what: string, wrong: string) => {

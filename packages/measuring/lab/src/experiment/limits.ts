@@ -1,7 +1,7 @@
-// Checks that an experiment uses only settings that its runner supports. The lab has three runners
-// (../runners.ts). The overlay model can vary almost anything. Whole simulated nodes and real nodes
-// run production code, in which most settings are fixed. An unsupported setting is refused, not
-// ignored.
+// Checks that an experiment uses only settings that its runner supports (../runners.ts). The
+// overlay model can vary almost anything. Whole simulated nodes and real nodes run production code,
+// in which most settings are fixed. An unsupported setting is refused, not ignored. The runner
+// follows from the file's `depth` and the option `--on`:
 //
 //   depth      on: sim                            on: local
 //   overlay    the model of routing alone         real kad-dht nodes (REAL_KAD_DHT)
@@ -46,6 +46,7 @@ export const MAX_NODES = { sim: 1_000, local: 300 } as const
 
 const inGroup = (group: string, names: readonly string[]) => names.map((name) => `${group}.${name}`)
 
+/** The fields that every runner supports. */
 const ALWAYS = [
   'depth',
   'nodes',
@@ -117,14 +118,17 @@ const IN_A_NETWORK =
   /^(?:depth|program|collect|warmup|duration|measured|quorum\..|workload\.(?:objects|payload))$/
 
 /**
- * Whether a field has no effect in a running network. A file may have it for its other places, but
- * must not vary it.
+ * Whether a field has no effect in a running network. A file may set such a field, so that it also
+ * runs with `sim` or `local`, but must not vary it.
  */
 export function isIgnoredInNetwork(path: string): boolean {
   return !IN_A_NETWORK.test(path)
 }
 
-/** @param written the fields that the file sets */
+/**
+ * Finds the settings that the runner does not support, each with its error message.
+ * @param written the fields that the file sets
+ */
 export function findUnsupported(
   settings: Settings,
   on: Place,
@@ -221,7 +225,10 @@ export function hasTrace({ phases }: Settings): boolean {
   return phases[0]?.churn.trace !== undefined
 }
 
-/** The written fields that a trace replaces. Nodes that a phase adds still draw their sessions. */
+/**
+ * The written fields that have no effect because of a churn trace. If a phase has `joins`, the
+ * distributions of sessions still apply, to the nodes that join.
+ */
 export function findReplaced(settings: Settings, written: readonly string[]): string[] {
   if (!hasTrace(settings)) return []
   const hasJoins = settings.phases.some(({ joins }) => joins > 0)

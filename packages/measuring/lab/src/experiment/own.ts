@@ -36,9 +36,10 @@ export class OwnProtocols {
   }
 }
 
-/** Reads a parameter as a value of the same type as its default. */
+/** Reads a parameter as a value of the same type as its default, `usual`. */
 export function readParameter(written: string, usual: Parameter): Outcome<Parameter> {
   if (typeof usual === 'string') return { value: written }
+  // Booleans are parsed like any field that takes yes or no, for example `nat.listed`.
   const outcome = typeof usual === 'number' ? readAny(written) : FIELDS.nat.listed.read(written)
   const allowed = typeof usual === 'number' ? 'a number, with or without a unit' : 'yes or no'
   return 'value' in outcome

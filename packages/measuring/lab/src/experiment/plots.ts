@@ -1,5 +1,6 @@
-// The sections `plots` and `labels` of an experiment file: which plots its results have, of which
-// variants, and in which words. ../results/figures.ts makes the plots.
+// Reads two sections of an experiment file: `plots`, which chooses the plots of the results and the
+// variants in each, and `labels`, which gives names in the plots other texts. ../results/figures.ts
+// makes the plots.
 import { isMap, isScalar } from 'yaml'
 import type { Entry } from './document.ts'
 import { joinWithOr } from './quantities.ts'
@@ -41,7 +42,10 @@ export interface Plot {
   readonly yScale?: 'linear' | 'log' | undefined
 }
 
-/** A metric of a column, whose name may have dots: the column, and the statistic. */
+/**
+ * Matches a metric such as `rows.lifetimeMs.p50`, and captures the column of the objects' rows,
+ * whose name may have dots, and the statistic.
+ */
 export const OF_A_COLUMN = /^(rows\..+)\.(mean|min|max|sd|p\d+(?:\.\d+)?|share\d+)$/s
 
 const OPTIONS = ['plot', 'x', 'series', 'name', 'title', 'xLabel', 'yLabel', 'xScale', 'yScale']

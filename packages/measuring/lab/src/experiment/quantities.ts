@@ -91,6 +91,10 @@ export const readAny = (written: string): Outcome<number> =>
 
 const NUMBER = /^([+-]?(?:\d[\d_]*)?(?:\.\d+)?(?:e[+-]?\d+)?)\s*(.*)$/i
 
+/**
+ * Parses a number with one of the `units`. `usual` lists the units that a hint suggests. It is
+ * empty for a number that has no unit.
+ */
 function read(written: string, units: Units, usual: readonly string[]): Outcome<number> {
   const text = written.trim()
   const [, digits = '', unit = ''] = NUMBER.exec(text) ?? []
@@ -119,7 +123,7 @@ function read(written: string, units: Units, usual: readonly string[]): Outcome<
   return { wrong: `'${unit}' is not one of its units: write ${joinWithOr(examples)}` }
 }
 
-/** 0.07 rather than 0.07 * 100 / 100 = 0.07000000000000001. */
+/** Removes the noise of floating point, as in 0.07000000000000001. */
 function exact(value: number): number {
   return Number(value.toPrecision(15))
 }

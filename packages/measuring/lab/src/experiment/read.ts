@@ -28,6 +28,7 @@ export interface Experiment {
   readonly expect: readonly Expectation[]
   /** Without them, the lab chooses the plots. */
   readonly plots?: readonly Plot[]
+  /** The texts that the plots show for variants, swept fields and metrics. */
   readonly labels?: Labels
   /** The absolute paths of the files that it names, by their paths as they are written. */
   readonly files?: ReadonlyMap<string, string>

@@ -1,9 +1,12 @@
-// Turns the layers (layers.ts) of an experiment's variant into the settings of its runs. Each field
-// has its default, overridden by the top level of the file, the variant, the sweep and the phase,
-// in that order. Values that do not fit together are reported here. A layer has the values that one
-// of these places sets, by their paths, such as `churn.sessions.mean`, each with its line in the
-// file. A variant's `depth` is `overlay` for a model of routing alone, or `nodes` for whole nodes
-// with their objects. `on` says where the runs take place: simulated, or on this machine.
+// Turns the layers of an experiment's variant into the settings of its runs, and reports values
+// that do not fit together. read.ts calls it.
+//
+// A layer (layers.ts) has the values that one place of the file sets, by paths such as
+// `churn.sessions.mean`. Each field has its default, overridden by the layers of the top level, the
+// variant, the sweep and the phase, in that order.
+//
+// A variant's `depth` is `overlay` for a model of routing alone, or `nodes` for whole nodes with
+// their objects. `on` says where the runs take place (`Place` in limits.ts).
 import type { ExperimentDocument } from './document.ts'
 import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
 import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'
@@ -27,7 +30,7 @@ export interface ResolvedVariant extends Variant {
   readonly replaced: readonly string[]
 }
 
-/** The fields of which a distribution needs one. */
+/** The fields that set the magnitude of a distribution, which needs one of them. */
 const LENGTHS = ['mean', 'median', 'scale']
 
 export class Resolver {
@@ -36,8 +39,8 @@ export class Resolver {
   readonly #protocols: OwnProtocols
   readonly #on: Place
   /**
-   * A value is a fault only if no variant uses it. For each value: its error message so far, or
-   * undefined once a variant uses it.
+   * A value that has no meaning in one variant is a fault only if no other variant uses it. This
+   * holds the error message for each value, or undefined once a variant has used it.
    */
   readonly #unused = new Map<LayerValue, string | undefined>()
 
@@ -76,8 +79,8 @@ export class Resolver {
   }
 
   /**
-   * Variants that differed in an ignored field would label chance as its effect, so they are
-   * refused.
+   * The written fields that have no effect in a running network. Varying such a field is refused,
+   * because the results would present random differences as its effect.
    */
   #ignoredInNetwork({ layers: [, ...varied] }: Variant, written: Layer): string[] {
     for (const [path, { line }] of merge(varied))
@@ -109,7 +112,7 @@ export class Resolver {
         base.get('overlay.static')?.line ?? 0,
         'with overlay.static, new nodes would never have a table: write churn.identity: same, or leave churn out'
       )
-    // A trace is read once, when the run begins.
+    // A trace is read once, when the run begins, so no phase may name another.
     const replayed =
       common.depth === 'overlay' && this.#on === 'sim' ? common.churn : phases[0]?.churn
     for (const { layer } of phaseLayers)
@@ -125,8 +128,8 @@ export class Resolver {
   }
 
   /**
-   * Refuses the written fields that the runner does not support. Whole nodes ignore the values in
-   * `modelled` instead.
+   * Refuses the written fields that the runner does not support. The values in `modelled` (see
+   * `modelledBy`) are exempt for whole nodes, which ignore them.
    */
   #checkSupport(settings: Settings, written: Layer, modelled: ReadonlySet<LayerValue>): void {
     const demanded = [...written].flatMap(([path, given]) =>
@@ -137,8 +140,9 @@ export class Resolver {
   }
 
   /**
-   * Loads the protocol. Its family is the built-in protocol whose fields and defaults it has. The
-   * family `Peer` has all fields.
+   * Loads the protocol, and reads its parameters. Its `family` is the built-in protocol whose
+   * fields and defaults it has. A user's protocol that extends none has the family `Peer`, which
+   * accepts all fields.
    */
   #protocolOf(layer: Layer): {
     readonly family: string
@@ -158,7 +162,8 @@ export class Resolver {
       if (fallback === undefined) {
         const others = joinWithOr(Object.keys(declared))
         const text = `no protocol of this experiment has the parameter ${key}${others && `; there are ${others}`}`
-        // A message that can list other parameters replaces an earlier message.
+        // The first message stays, unless this protocol has other parameters that a message can
+        // suggest.
         if (!this.#unused.has(given) || (others && this.#unused.get(given)))
           this.#unused.set(given, text)
         continue
@@ -207,8 +212,8 @@ export class Resolver {
   }
 
   /**
-   * Some fields have a meaning only with certain values of another field, such as
-   * `overlay.protocol`.
+   * An error message if the field has no meaning with the value that another field has, as
+   * `overlay.k` has none with `overlay.protocol: chord`. Otherwise undefined.
    */
   #whyMeaningless(
     path: string,
@@ -250,8 +255,8 @@ export class Resolver {
 }
 
 /**
- * Merges a variant's layers. Measuring objects have other defaults: whole nodes, and no requests
- * but those that collect.
+ * Merges a variant's layers. If the variant has `collect`, it measures with objects, and gets other
+ * defaults: whole nodes, and no requests except those that collect the objects' rows.
  */
 function withImplied(layers: readonly Layer[]): Layer {
   const collect = merge(layers).get('collect')
@@ -294,8 +299,8 @@ function bringsNewNodes({ churn: { sessions, rate, trace, identity }, joins }: P
 }
 
 /**
- * The values that variants of the overlay model use for how nodes behave. Whole nodes in the same
- * file ignore these instead of refusing them.
+ * The values of `overlay.*` and `messages.*` that variants of the overlay model use. In a file that
+ * compares the model with whole nodes, the whole nodes ignore these instead of refusing them.
  */
 function modelledBy(variants: readonly Variant[]): Set<LayerValue> {
   const models = variants

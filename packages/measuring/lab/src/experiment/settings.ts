@@ -1,10 +1,6 @@
-// The schema of an experiment file: a table of the fields that describe the network and its
-// workload. The parser's error messages and the list in docs/reference/lab.md come from this table.
-// A run's settings are its values, with defaults filled in and sweeps resolved.
-//
-// A `read` returns `{ value }`, or `{ wrong }` with a hint, which is empty if `allowed` says
-// enough. A layer is what one place of the file sets: the top level, a variant, a value of a sweep,
-// or a phase. In `per`, `Peer` stands for a user's protocol that extends no built-in one.
+// A field's `read` returns `{ value }`, or `{ wrong }` with a hint, which is empty if `allowed`
+// says enough. In `per`, `Peer` stands for a user's protocol that extends no built-in one. A layer
+// is the set of fields that one place of the file sets (layers.ts).
 import {
   joinWithOr,
   type Outcome,
@@ -53,8 +49,9 @@ function field<T>(
 }
 
 /**
- * A field type for quantities of one kind. A field gives its default (undefined if it is optional),
- * its bounds, and its sentence for the manual.
+ * Returns a function that defines fields for one kind of quantity, such as times. That function
+ * takes the field's default (undefined if it is optional), its bounds, and its sentence for the
+ * manual.
  */
 function quantity(
   read: (written: string) => Outcome<number>,
@@ -160,8 +157,8 @@ function yesNo(value: boolean, text: string, more?: More<boolean>): Field<boolea
 const anyText = (value: string): Outcome<string> => ({ value })
 
 /**
- * What a field for a file allows. The path is relative to the experiment file; the reader makes it
- * absolute.
+ * The `allowed` text of a field that names a file. The path is relative to the experiment file.
+ * layers.ts recognises such a field by this text, and makes the path absolute.
  */
 export const FILE = 'the path of a file'
 
@@ -249,8 +246,8 @@ export const MAX_STATE_BYTES = 100_000
 
 const OBJECT_BYTES = [1, MAX_BYTES, 'up to 1 MiB'] as const
 
-// Conditions for `only`: the path of a field, and then its values with which the other field
-// applies.
+// Conditions for `only`. Each has the path of a field, followed by the values of that field with
+// which the dependent field applies.
 const NODES = ['depth', 'nodes'] as const
 const XOR = ['overlay.protocol', 'kademlia', 'kad-dht', 'pastry'] as const
 const TABLES = [...XOR, 'chord'] as const
@@ -259,7 +256,7 @@ const OUTSIDE = ['observe.from', 'outside'] as const
 const CHORD = ['overlay.protocol', 'chord'] as const
 const ITERATIVE = ['overlay.routing', 'iterative'] as const
 
-/** Defaults of the protocols that deal with one node where Kademlia deals with several. */
+/** A default of 1, for the protocols that use one node where Kademlia uses several. */
 const SINGLE = { chord: 1, pastry: 1, ring: 1, Peer: 1 }
 
 export const FIELDS = {
@@ -781,6 +778,7 @@ export const BASIS = choice(
 
 type ValuesOf<T> = { readonly [K in keyof T]: T[K] extends Field<infer V> ? V : ValuesOf<T[K]> }
 
+/** Makes fields optional that the settings in older result folders may lack. */
 type Lacking<T, Key extends keyof T> = Omit<T, Key> & Partial<Pick<T, Key>>
 
 export interface Phase extends Omit<ValuesOf<typeof PHASE_FIELDS>, 'churn'> {

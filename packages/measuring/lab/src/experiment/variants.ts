@@ -8,7 +8,7 @@ import type { Layer, LayerReader, LayerValue } from './layers.ts'
 import { joinWithOr } from './quantities.ts'
 
 export const MAX_RUNS = 10_000
-/** Of all variants together. Each has settings of its own. */
+/** The most phases of all variants together. Each phase has settings of its own. */
 export const MAX_PHASES = 30_000
 
 export interface Variant {
@@ -62,7 +62,7 @@ export function readVariants(
   }
   const fields = sweep === undefined ? [] : sweptValues(reader, sweep)
   const factors = [variants.length, seeds.count, ...fields.map(({ length }) => length)]
-  // A section with a fault may be empty, which must not hide the size of the others.
+  // A section with a fault may be empty. It counts as 1, so that the others can still be too large.
   const runs = factors.reduce((product, factor) => product * BigInt(factor || 1), 1n)
   if (runs > MAX_RUNS)
     return document.addFault(
@@ -128,7 +128,10 @@ function nameOf(path: string, { written }: LayerValue): string {
   return `${shortName(path)}=${written.replaceAll(' ', '')}`
 }
 
-/** `k` for `overlay.k`, but `nat.share`, since adversaries have a share as well. */
+/**
+ * The shortest name that identifies a field: `k` for `overlay.k`, but `nat.share`, since other
+ * groups have a `share` as well.
+ */
 function shortName(path: string): string {
   const parts = path.split('.')
   if (parts[0] === 'parameters') return parts[1] as string
@@ -159,10 +162,13 @@ export function selectVariants(
   return found
 }
 
-/** The variants that an error message names. */
+/** The most variants that an error message lists. */
 const LISTED = 50
 
-/** Thousands of expectations and labels may each select from thousands of variants. */
+/**
+ * Caches the variants by the words in their names. Thousands of expectations and labels may each
+ * select from thousands of variants.
+ */
 const indexes = new WeakMap<readonly Variant[], ReturnType<typeof indexOf>>()
 
 function indexOf(variants: readonly Variant[]) {

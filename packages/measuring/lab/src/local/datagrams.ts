@@ -1,11 +1,12 @@
-// Gives the datagrams of real Halley nodes the delay and loss of an experiment. As with TCP
-// (distances.ts), the asking end delays both directions, because only it knows both nodes.
+// Applies an experiment's delay and loss to the datagrams of real Halley nodes. As with TCP
+// (distances.ts), the end that sends the request delays both directions, because only that end
+// knows both nodes.
 import type { Socket } from 'node:dgram'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Distances } from './distances.ts'
 
 /**
- * A node publishes there each socket with which it asks another
+ * The diagnostics channel on which a node publishes each socket that it sends requests from
  * (packages/dht/network/src/datagrams/asker.ts).
  */
 const SOCKETS = 'halley.datagram.socket'
@@ -15,7 +16,7 @@ export function delayDatagrams(distances: Distances): () => void {
   const patch = (message: unknown): void => {
     const { socket, self, port } = message as { socket: Socket; self: string; port: number }
     const peer = distances.ports.get(port)
-    // A node that has only just started is not located yet.
+    // The socket stays undelayed if the peer has only just started, and its port is not yet known.
     if (peer !== undefined) delay(socket, self, peer, distances)
   }
   subscribe(SOCKETS, patch)
@@ -28,8 +29,8 @@ function delay(socket: Socket, self: string, peer: string, distances: Distances)
   const carry = (from: string, to: string, packet: unknown, arrive: () => void): void => {
     distances.count(from, to, (packet as Uint8Array).length)
     distances.carryDatagram(from, to, () => {
-      // A node that has left, or is behind NAT, is silent. The kernel would report its closed port
-      // at once.
+      // The datagram is dropped if the peer has left, or is behind NAT. Otherwise the kernel would
+      // report the closed port at once, whereas such a peer should be silent.
       if (!isClosed && distances.online.has(self) && distances.online.get(peer)?.isOpen) arrive()
     })
   }

@@ -14,8 +14,8 @@ export interface Delays {
 export const NO_DELAYS: Delays = { packets: 0, delayMs: 0, lateMs: 0 }
 
 /**
- * The machine may add this share to the delays, or this much to each packet: timers are never
- * exact.
+ * The machine counts as too busy only if it adds more than this share to the delays, and more than
+ * this many milliseconds to each packet. Timers are never exact.
  */
 const TOLERATED = { share: 0.1, ms: 3 }
 

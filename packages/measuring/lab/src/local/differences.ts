@@ -4,7 +4,9 @@ import { BUCKET_SIZE } from '@halley/membership'
 import { showDuration } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 
-/** Newcomers to an open network of this age are on probation (docs/internals/open-network.md). */
+/**
+ * Once an open network is this old, newcomers are on probation (docs/internals/open-network.md).
+ */
 const ESTABLISHED_MS = 120_000
 
 function isOpenNetwork({ depth, overlay }: Settings): boolean {

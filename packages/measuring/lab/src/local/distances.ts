@@ -54,7 +54,10 @@ export class Distances {
     this.#jitter = prng.fork('jitter')
   }
 
-  /** The one-way delay of TCP in milliseconds. A node is undefined until its port is known. */
+  /**
+   * The one-way delay of TCP in milliseconds, including retransmissions. It is 0 while a node is
+   * unknown (undefined), as it is until its port is registered.
+   */
   delayMs(from: string | undefined, to: string | undefined): number {
     const roundTrip = this.#roundTrip(from, to)
     if (roundTrip === undefined) return 0
@@ -128,8 +131,8 @@ export function delayedTcp(distances: Distances): Tcp {
         await setTimeout(there() + back(), undefined, { signal })
         return options.upgrader.upgradeOutbound(connection, upgrade)
       }
-      // libp2p does not expose the socket. `dial` creates it synchronously, so the one that is
-      // published meanwhile is its own.
+      // libp2p does not expose the socket. `dial` creates it synchronously, so the socket that is
+      // published during the call is the right one.
       subscribe(NEW_SOCKETS, take)
       const dialled = dial(address, { ...options, upgrader: { upgradeOutbound } as Upgrader })
       unsubscribe(NEW_SOCKETS, take)
@@ -145,6 +148,7 @@ export function delayedTcp(distances: Distances): Tcp {
  */
 function delay(socket: Socket, self: string, peer: () => string | undefined, distances: Distances) {
   const incarnations = new Map<string, number | undefined>()
+  /** Whether the node has left or rejoined since the connection began. */
   const isGone = (node: string | undefined): boolean => {
     if (node === undefined) return false
     const incarnation = distances.online.get(node)?.incarnation

@@ -18,8 +18,8 @@ import type { Outcome, RealNode, Request } from './node.ts'
 const PEER_ID = /^12D3KooW\w{44}$/
 
 /**
- * The options that make it the same kind of network as in a simulation (../nodes/run.ts). Nodes on
- * loopback are otherwise private.
+ * The options that give real nodes the same kind of network as a simulation has (../nodes/run.ts).
+ * Without OPEN_ON_LOOPBACK, nodes on loopback would form a private network.
  */
 export function networkOf({ overlay }: Settings) {
   return overlay.protocol === 'ring'

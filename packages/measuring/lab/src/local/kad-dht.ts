@@ -17,8 +17,8 @@ import type { Outcome, RealNode, Step } from './node.ts'
 
 const PROTOCOL = '/halley/lab/kad/1.0.0'
 /**
- * All nodes are on one machine, so each gets all connections from the same address, and may get
- * many at once.
+ * The limit for connections. It is high because all nodes are on one machine, so a node gets all
+ * its connections from one address, and may get many at once.
  */
 const CONNECTIONS = 10_000
 /**
@@ -182,6 +182,7 @@ async function follow(
   signal: AbortSignal
 ): Promise<Outcome> {
   const began = steadyMs()
+  // `depths` has the number of hops to each node that the lookup has heard of.
   const steps: Step[] = []
   // A lookup begins with the k nearest nodes in the table.
   const near = (dht as KadDHT & Internals).routingTable.closestPeers(positionOf(key))

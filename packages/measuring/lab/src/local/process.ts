@@ -24,7 +24,7 @@ export type Answer = { readonly id: number } & (
 
 export type Functions = typeof functions
 
-/** The time for the last packets of a node to arrive, before it goes silent. */
+/** How long a node that has stopped gracefully stays reachable, so that its last packets arrive. */
 const LAST_PACKETS_MS = 1_000
 
 const nodes = new Map<number, RealNode>()
@@ -90,8 +90,8 @@ const functions = {
   },
   refreshTable: (number: number): Promise<void> => nodeOf(number).refreshTable(),
   /**
-   * Does not wait for the shutdown: peers of a departed node hear nothing, so its connections do
-   * not close cleanly.
+   * Stops a node without notice. It does not wait for the shutdown: the node's peers no longer hear
+   * it, so its connections do not close cleanly.
    */
   stop: async (number: number): Promise<void> => {
     const node = nodeOf(number)

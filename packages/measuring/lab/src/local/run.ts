@@ -1,11 +1,12 @@
 // Runs an experiment with real nodes on this machine: a few processes with many nodes each, in real
 // time, with emulated latency. It follows the same schedule of joins, leaves and requests as a
-// simulated run (../script.ts). docs/more/lab.md lists the limitations. With `depth: nodes` they
-// are Halley nodes, which get and put objects (`#request`). With `depth: overlay` they are libp2p's
-// kad-dht, whose lookups are judged here (`#lookUp`). The script names a node by a number, and the
-// network by its peer id. `#processes.of` calls the process that has the node, and `all` every
-// process. `#users` has what the clients have seen of each object, for the contexts of puts and for
-// finding stale reads.
+// simulated run (../script.ts). docs/more/lab.md lists the limitations.
+//
+// With `depth: nodes`, the nodes are Halley nodes, which get and put objects (`#request`). With
+// `depth: overlay`, they run libp2p's kad-dht, and their lookups are judged here (`#lookUp`).
+//
+// The script identifies a node by its number, and the network by its peer id. `#processes.of` calls
+// the process that hosts a node, and `#processes.all` calls every process.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -67,6 +68,9 @@ class Run {
   readonly #processes: Processes
   readonly #script: Script
   readonly #online = new Map<number, Online>()
+  /**
+   * What the clients have seen of each object, for the contexts of puts and to find stale reads.
+   */
   readonly #users = new Users()
   /** In a kad-dht: the nodes that have each object. */
   readonly #holders = new Map<string, ReadonlySet<string>>()
@@ -122,8 +126,8 @@ class Run {
    * Joins the initial nodes. Each then looks up its own id again, to find neighbours that joined
    * later.
    *
-   * A join keeps a core busy, so only one node for each process joins at a time. More would exceed
-   * each other's timeouts, and the redials would add to the load.
+   * A join keeps a core busy, so only as many nodes join at a time as there are processes. More
+   * joins would make each other time out, and their retries would add to the load.
    */
   async #begin(): Promise<void> {
     const [founder, ...others] = this.#script.joinOrder
@@ -146,6 +150,7 @@ class Run {
     this.#beganAt = steadyMs()
   }
 
+  /** Collects the rows of measuring objects at the scheduled times, through changing nodes. */
   async #collect(collector: Collector): Promise<void> {
     let turn = 0
     const read = async (object: number): Promise<Reading> => {
@@ -170,6 +175,7 @@ class Run {
     }
   }
 
+  /** Stores an object before the run, and retries if that fails. */
   async #store(object: number): Promise<void> {
     const { first } = this.#script
     const key = this.#keyOf(object)
@@ -199,6 +205,7 @@ class Run {
     return `${this.#settings.depth === 'nodes' ? '' : '/lab/'}object ${object}`
   }
 
+  /** Waits until this many milliseconds after the start of the run. */
   async #until(at: number): Promise<void> {
     const left = this.#beganAt + at - steadyMs()
     if (left > 0) await setTimeout(left, undefined, { signal: this.#signal }).catch(() => {})
@@ -330,8 +337,8 @@ class Run {
       return holders === undefined ? near : near.filter(({ id }) => holders.has(id))
     }
     const aims = aimsNow(workload.success === 'nearest' ? 1 : overlay.replicas)
-    // With `isForOne`, the lookup ends at the first aim that answers. Otherwise it is judged by the
-    // aims at its end, after any churn.
+    // With `isForOne`, the lookup ends at the first aim that answers. Otherwise it runs to
+    // completion, and is judged against the aims at that time, which churn may have changed.
     const isForOne = overlay.end === 'reached' && workload.success !== 'all'
     const isAimItself = aims.includes(requester)
     const until = isForOne ? aims.map(({ id }) => id) : []
@@ -396,7 +403,8 @@ class Run {
       holders: Number.NaN
     }
     const position = positionOf(key)
-    // In a ring, the client's node may read the replicas itself.
+    // A request has no hop if the client's node is a home of the key and has coordinated it. In a
+    // ring there may be no coordinator, because the client's node reads the replicas itself.
     const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(
       requester
     )
@@ -432,6 +440,7 @@ class Run {
     return total
   }
 
+  /** Records a node's row: its work since measuring began, and the state of its routing table. */
   async #report(node: number, traffic: ReadonlyMap<string, Traffic>): Promise<void> {
     const { id, position } = this.#online.get(node) as Online
     const { served, instructions, contacts } = await this.#processes.of('accountOf', node)

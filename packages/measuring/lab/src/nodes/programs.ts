@@ -26,7 +26,7 @@ export async function startPrograms(path: string, collector: Collector) {
     handle: (...call: Parameters<Handle>): void => {
       asked.push(call)
     },
-    /** They call this when they refuse a handler's outcome. */
+    /** The simulated nodes call this when they refuse a handler's outcome. */
     rejecting: (_node: string, rejected: Parameters<typeof logs.rejected>[0]) =>
       logs.rejected(rejected),
     /** Whether any handler is waiting for `run`. */

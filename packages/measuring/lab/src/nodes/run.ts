@@ -128,9 +128,12 @@ class Run {
   readonly #quorum: Quorum
   readonly #online = new Set<number>()
   readonly #work = new Map<number, Work>()
-  /** The nodes that hold an object, by its key. */
+  /** The nodes that hold each object, by its key. */
   readonly #holders = new Map<string, Set<NodeId>>()
-  /** How many objects each node holds. Counting them for each session would scan all objects. */
+  /**
+   * How many objects each node holds. A row is reported whenever a node leaves, and counting then
+   * would scan all objects.
+   */
   readonly #stored = new CountMap<NodeId>()
   readonly #users = new Users()
   /** When each node came online, or when measuring began if that is later. */
@@ -231,7 +234,7 @@ class Run {
       this.#world.agenda.after(object * STORE_EVERY_MS, () => this.#readRows(object, collection, 1))
   }
 
-  /** Each attempt goes through another node. */
+  /** Reads one measuring object. A failed read is retried, each time through another node. */
   #readRows(object: number, collection: Collection, tries: number): void {
     const end = (response?: ClientResponse): void => {
       const reading = readingOf(response)
@@ -272,7 +275,8 @@ class Run {
       for (let waited = 0; waited < SETTLE_MS; waited += STEP_MS) {
         await this.#advanceTime(agenda.now + STEP_MS)
         missing = missing.filter((object) => this.#users.putsOf(keyOf(object)) === 0)
-        // Measuring objects are at work already, so their run begins at once.
+        // Measuring objects start to work once they are stored, so their run does not wait for the
+        // network to settle.
         if (missing.length === 0 && this.#settings.collect !== undefined) break
       }
     }
@@ -349,8 +353,9 @@ class Run {
   }
 
   /**
-   * How long a message waits for its connection. A node is connected to its contacts, and stays
-   * connected to other nodes.
+   * How long a message waits for its connection to be set up (`overlay.handshake`). A node is
+   * already connected to its contacts. A connection to any other node is set up once, and then
+   * stays.
    */
   #connecting(from: NodeId, to: NodeId, roundTrip: number): number {
     const { handshake } = this.#settings.overlay
@@ -376,6 +381,7 @@ class Run {
     addParticipant(world, nameOf(node), contacts, { offsetMs: 0, drift: 0 }, { oddity, behindNat })
   }
 
+  /** Sends a user's get or put through the node `from`, and records its row if it is measured. */
   #issue(
     kind: 'get' | 'put',
     from: number,
@@ -439,6 +445,7 @@ class Run {
       : { op, key, value, update: true }
   }
 
+  /** Counts the traffic, requests, copies and instructions that the simulator reports. */
   #listen(event: TraceEvent): void {
     switch (event.type) {
       case 'sent': {
@@ -518,6 +525,7 @@ class Run {
     })
   }
 
+  /** Records the row of a request. `response` is undefined if it has timed out. */
   #record(operation: Operation, response: ClientResponse | undefined): void {
     const { kind, key, from, at, asked, requests, timeouts } = operation
     const lookup = operation.number as number
@@ -527,8 +535,9 @@ class Run {
     )
     const coordinator = response?.ok ? response.coordinator : nameOf(from)
     const reached = new Set([...asked, coordinator])
-    // A get needs R copies. A put writes N; with overlay placement they are at the nodes nearest to
-    // the key.
+    // `right` has the nodes that the request should reach, and `wanted` is how many of them it
+    // needs. A get needs R of the holders. A put writes N copies; with overlay placement they
+    // belong at the nodes nearest to the key.
     const isRing = this.#settings.overlay.protocol === 'ring'
     const right = kind === 'get' || isRing ? holders : this.#nearest(key, n)
     const wanted = Math.min(right.length, kind === 'get' ? r : n)
@@ -556,7 +565,8 @@ class Run {
       key: hex(key),
       ok,
       ms: ok ? ms : (operation.failed ?? ms),
-      // The direct path leads to the coordinator, and from there to a replica.
+      // Hops are counted on the direct path: one to the coordinator, unless that is the client's
+      // node, and one to a replica, unless the coordinator holds one.
       hops: (coordinator === nameOf(from) ? 0 : 1) + (holders.includes(coordinator) ? 0 : 1),
       requests,
       timeouts,
@@ -647,7 +657,10 @@ class Run {
   }
 }
 
-/** A node pings its new neighbours five times in `standInAfterMs`. */
+/**
+ * The node options for the setting `upkeep`. `standInAfterMs` is five times as long, because a node
+ * pings its new neighbours five times in that period.
+ */
 function upkeepOptions(ms: number) {
   return { exchangeEveryMs: ms, sweepEveryMs: ms, coordinatesEveryMs: ms, standInAfterMs: 5 * ms }
 }
@@ -682,5 +695,5 @@ function hex(name: string): string {
   return sha256(name).slice(0, 8)
 }
 
-/** The first 32 bits of a position. Each put needs those of all nodes. */
+/** The first 32 bits of a position. They are cached, because each put needs those of all nodes. */
 const positionOf = memoize(100_000, (name: string) => hashBits(name).high)

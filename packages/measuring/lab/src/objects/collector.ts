@@ -1,10 +1,12 @@
-// Gathers what the objects of one run have measured, and why their handlers have failed. Simulated
-// nodes, real local ones and a running network all report here.
+// Gathers what the measuring objects of one run have recorded, and why their handlers have failed.
+// A measuring object has a program whose `onGet` returns rows of data (docs/more/lab.md). The
+// runners for simulated nodes, real local nodes and a running network all report here.
 //
-// A collection gets every object. If the answer is a list, each item is a row, and counts as often
-// as it occurs in any one answer. So later collections, retries and concurrent versions repeat no
-// row, and the object needs no cursor. Any other answer is one row of that collection. Each sibling
-// of an object answers for itself, and equal answers count once.
+// A collection is one round of gets to all objects. If an answer is a list, each item is a row. A
+// row is recorded as often as it occurs in any single answer. So later collections, retries and
+// concurrent versions repeat no row, and the object needs no cursor. Any other answer is one row of
+// that collection. Each sibling (concurrent version) of an object answers for itself, and equal
+// answers count once.
 import { setTimeout } from 'node:timers/promises'
 import { CountMap } from '@halley/basics'
 import { eachOf } from '@halley/clock'
@@ -15,7 +17,7 @@ import type { Cell, FailureRow, ObjectResults, ObjectRow } from '../rows.ts'
 export interface Collection {
   /** Milliseconds since the start of the run. */
   readonly at: number
-  /** If not, its new rows are discarded. */
+  /** Whether it is in a measured phase. If not, its new rows are discarded. */
   readonly isMeasured: boolean
 }
 
@@ -37,7 +39,7 @@ interface NewRows {
   readonly rows: readonly ObjectRow['cells'][]
   /** Whether the rows are items of a list, which later answers may repeat. */
   readonly isList: boolean
-  /** An answer had none of the earlier rows. */
+  /** An answer had none of the earlier rows, so the object may have dropped rows in between. */
   readonly hasGap: boolean
 }
 
@@ -47,7 +49,7 @@ interface RemoteFailure extends LoggedFailure {
   readonly seq: number
 }
 
-/** The results of a run follow from these. */
+/** One fact of a run, as it is saved in a journal (journal.ts). The results follow from these. */
 export type Observation = NewRows | LoggedFailure | RemoteFailure
 
 /** The attempts to read an object in one collection, and the pause between them. */
@@ -75,7 +77,7 @@ export class Collector {
   readonly #objects: number
   readonly #save: (observation: Observation) => void
   readonly #rows: ObjectRow[] = []
-  /** For each object: how often each row has been taken, by its text. */
+  /** For each object: how often each row has been recorded, by the row's JSON text. */
   readonly #taken = new Map<number, CountMap<string>>()
   /** Whether the latest collection has read the object. */
   readonly #isRead = new Map<number, boolean>()
@@ -86,7 +88,9 @@ export class Collector {
   >()
   readonly #counts = new CountMap<string>()
 
-  /** @param save gets each observation before it counts */
+  /**
+   * @param save is given each observation before it is counted, so that it can be written to disk
+   */
   constructor(objects: number, save = (_: Observation) => {}) {
     this.#objects = objects
     this.#save = save
@@ -96,6 +100,7 @@ export class Collector {
     this.#observe(failure)
   }
 
+  /** Records the new rows in one reading of an object, or its error. */
   take(object: number, { at, isMeasured }: Collection, reading: Reading): void {
     if ('error' in reading) {
       const text = `${reading.error}: the object could not be read, so rows may be missing`
@@ -180,6 +185,7 @@ export class Collector {
     return this.#taken.getOrInsertComputed(object, () => new CountMap<string>())
   }
 
+  /** The items of these lists that are not recorded yet, by the rule at the top. */
   #newRows(object: number, lists: readonly (readonly Value[])[]): Pick<NewRows, 'rows' | 'hasGap'> {
     const [taken, added] = [this.#takenOf(object), new CountMap<string>()]
     const rows: ObjectRow['cells'][] = []
@@ -205,7 +211,10 @@ function textOf(cells: ObjectRow['cells']): string {
   return JSON.stringify(cells, Object.keys(cells).sort())
 }
 
-/** The columns of a list are numbered, and a single value is in the column `value`. */
+/**
+ * The cells of a row. The items of a list get numbered columns, and a single value gets the column
+ * `value`.
+ */
 function cellsOf(row: Value): ObjectRow['cells'] {
   const entries: [string, Value][] =
     isPlainObject(row) || Array.isArray(row) ? Object.entries(row) : [['value', row]]

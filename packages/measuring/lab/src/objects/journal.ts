@@ -1,9 +1,10 @@
-// The journal of a run in a live network, which cannot be measured again. Each observation is
-// appended as a line of JSON when it has arrived.
+// The journal of a run with measuring objects in a live network (network.ts), which cannot be
+// measured again. Each observation is appended as a line of JSON as soon as it arrives.
 //
-//   observations/ID.open.jsonl   The run is under way, or was cut off. The same command continues
-//                                it.
-//   observations/BEGAN.jsonl     Its results are written. The lab never deletes this file.
+//   observations/ID.open.jsonl   The run is in progress, or was cut off. The same command
+//                                continues it.
+//   observations/BEGAN.jsonl     The same file, renamed once the run's results are written.
+//                                The lab never deletes it.
 import {
   appendFileSync,
   closeSync,
@@ -26,7 +27,7 @@ const WINDOW_BYTES = 1024 * 1024
 export interface Beginning {
   /** An ISO date. */
   readonly began: string
-  /** The key of an object is this and its number. */
+  /** The key of each object is this prefix, followed by the object's number. */
   readonly prefix: string
 }
 
@@ -99,7 +100,7 @@ export class Journal {
     appendFileSync(this.#path, '', { flush: true })
   }
 
-  /** Afterwards the run is not continued. */
+  /** Gives the journal its final name, so that no later command continues the run. */
   close(): void {
     const [first] = this.recover()
     if (first !== undefined && 'began' in first)
@@ -107,7 +108,7 @@ export class Journal {
   }
 }
 
-/** Windows allows no colons in names. */
+/** An ISO date as a file name. Windows allows no colons in names. */
 export function fileNameOf(date: string): string {
   return date.replace(/[^\w-]/g, '-')
 }

@@ -1,10 +1,11 @@
-// Runs measuring objects in a network that is already running: puts them under new keys, collects
-// their rows, and deletes them. Each node logs only the handlers that it has run, so the failures
-// are complete only if the user has named every node.
+// The runner for `--on network`: runs measuring objects (collector.ts) in a network that is already
+// running. It puts them under new keys, collects their rows, and deletes them. Each node logs only
+// the handlers that it has run itself, so the list of failures is complete only if the user has
+// named every node.
 //
 // Observations go to a journal (journal.ts) as they arrive. A run that is stopped ends early, with
-// partial results. One that is killed, cannot write or has lost its nodes, leaves its objects at
-// work, and the same command continues it.
+// partial results. If a run is killed, cannot write its journal or loses its nodes, its objects
+// keep running, and the same command continues it.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { defined } from '@halley/basics'
@@ -28,7 +29,10 @@ export interface RunningNetwork {
   get(key: string, payload: Value | undefined): Promise<Reading>
   /** Resolves to whether the object is gone. */
   delete(key: string): Promise<boolean>
-  /** Undefined if the node does not tell. */
+  /**
+   * The lines of an object's log at one node, after the given number. Undefined if the node does
+   * not provide them.
+   */
   logs(node: string, key: string, after: number): Promise<Logged | undefined>
   /** Whether the named nodes know of no others. */
   isWhole(): Promise<boolean>
@@ -53,12 +57,13 @@ class Run {
   readonly #collections: readonly Collection[]
   readonly #lasts: number
   readonly #collector: Collector
-  /** The last line that was read of each object's log at each node. */
+  /** The number of the last log line that was read, by node and key. */
   readonly #seqs = new Map<string, number>()
   #prefix = `lab-${randomBytes(6).toString('hex')}-`
   #hasAllFailures = true
   /** Whether a node has answered in the latest collection. */
   #isAnswered = false
+  /** The time of the last collection, once the measurement is over. Undefined until then. */
   #endedMs: number | undefined
 
   constructor(
@@ -90,7 +95,8 @@ class Run {
       await this.#measure(began, earlier !== undefined).catch((cause: Error) => {
         throw new Error(`${cause.message}. The saved rows are kept. ${advice}`, { cause })
       })
-    // The objects have rows that are not saved, so they stay.
+    // If no node has answered the last collection, the objects have rows that are not saved. They
+    // are kept, so that the run can be continued.
     const isOpen = mayMeasure && this.#endedMs === undefined
     if (isOpen) this.#recorder.warn?.(`No node has answered the last collection. ${advice}`)
     else await this.#delete(this.#keys)
@@ -154,8 +160,8 @@ class Run {
   }
 
   /**
-   * A run that continues collects at once, and so does one that is stopped, because its objects are
-   * about to be deleted.
+   * Collects the rows at the planned times. There is an extra collection at once if the run is
+   * being continued, and one when it is stopped, because its objects are about to be deleted.
    */
   async #measure(began: string, isContinued: boolean): Promise<void> {
     const skippedMs = isContinued ? Math.max(0, wallMs() - Date.parse(began)) : 0

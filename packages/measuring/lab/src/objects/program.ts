@@ -20,8 +20,8 @@ export async function portableProgram(path: string): Promise<Uint8Array> {
 }
 
 /**
- * What a put adds to a program's state. A measuring object gets no padding, which would overwrite a
- * field of its own.
+ * The value of a put to an object with a program: padding of the workload's size. A measuring
+ * object gets none, because the padding could overwrite one of its own fields.
  */
 export function paddingOf({ collect }: Settings, bytes: number): Value {
   return collect === undefined ? { data: new Uint8Array(bytes) } : {}

@@ -33,8 +33,8 @@ export interface Churn {
 export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng): Churn {
   const { session, absence } = drawsOf(churn, nodes)
   const isSteady = churn.start === 'steady' && hasSteadyState(churn, nodes)
-  // In a steady state, the start is at a random place in a period that it has hit by chance. What
-  // is left is the residual lifetime of renewal theory.
+  // In a steady state, the run starts at a random moment within a period, which is more likely to
+  // be a long one. The rest of that period is the residual lifetime of renewal theory.
   const first = (draw: Draw) =>
     isSteady ? (1 - prng.next()) * draw.lengthBiased(prng) : draw(prng)
   return {
@@ -58,7 +58,8 @@ export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng)
 }
 
 /**
- * If sessions or absences have no finite mean, churn slows down forever, and `steady` starts fresh.
+ * Whether the churn can start in a steady state. If sessions or absences have no finite mean, churn
+ * slows down forever, and `start: steady` acts like `fresh`.
  */
 export function hasSteadyState(churn: Settings['churn'], nodes: number): boolean {
   const { session, absence } = drawsOf(churn, nodes)

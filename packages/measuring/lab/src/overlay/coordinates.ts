@@ -8,7 +8,7 @@ import { distance } from '@halley/model'
 import type { Host } from './host.ts'
 import type { Latency } from './latency.ts'
 
-/** A node's error is measured against this many others. */
+/** The number of other nodes against which a node's error is measured. */
 const COMPARED = 64
 
 export class Estimates {

@@ -1,6 +1,7 @@
-// What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet):
-// they may lack a header, have comments and be separated by spaces, and their numbers are times
-// with a unit.
+// Finds and reads the table in one of the lab's data files: a churn trace (trace.ts) or measured
+// round trips (matrix.ts). It builds on the reader of tables in ../spreadsheet. Unlike those
+// tables, a data file may lack a header, have comments and be separated by spaces, and its numbers
+// are times with a unit.
 import { readTime } from '../experiment/quantities.ts'
 import { parseDate } from '../spreadsheet/dates.ts'
 import { plainNumber } from '../spreadsheet/numbers.ts'
@@ -26,7 +27,9 @@ export interface DataLog {
 }
 
 export interface DataSummary {
-  /** Which of the run's files it is. A path would be wrong once the results have been moved. */
+  /**
+   * Which of the run's data files it is. A path would be wrong once the results have been moved.
+   */
   readonly of: 'latency' | 'churn'
   /** One line, such as `12 hosts and 66 of their 66 pairs`. */
   readonly text: string
@@ -41,21 +44,22 @@ export interface Shape {
   isHeader(cells: Cells): boolean
   /** Whether the cells may be a row of a table without a header. */
   isRow(cells: Cells): boolean
-  /** What to write, if no line is either. */
+  /** What the user should write, if no line is a header or a row. */
   readonly advice: string
   /**
-   * Checks the limits of a table that begins so. The result checks each row as it is read. Both
-   * throw TableError.
+   * Checks the size limits against the first line of a table, and returns a function that checks
+   * each further row as it is read. Both throw TableError.
    */
   limit(start: Start): (row: Row) => void
 }
 
 export interface DataTable {
   /**
-   * A header need not fit the shape: any line of text counts that is as wide as the rows below it.
+   * The table's first line. A line of text counts as its header even if it does not fit the shape,
+   * provided that it is as wide as the rows below it.
    */
   readonly start: Start
-  /** The lines above it. */
+  /** The lines above the table. */
   readonly titles: readonly string[]
   readonly rows: PackedRows
 }
@@ -116,7 +120,8 @@ function hasNumber({ cells }: Row): boolean {
 }
 
 /**
- * Two stray quotes, such as ditto marks, make one cell of the rows between them.
+ * Refuses a cell that spans whole rows. That happens if a file has two stray quotes, such as ditto
+ * marks.
  * @throws TableError
  */
 function checkQuotes({ line, cells }: Row, start: Start): void {
@@ -128,13 +133,14 @@ function checkQuotes({ line, cells }: Row, start: Start): void {
     throw new TableError(line, 'a quote encloses the next row; remove it')
 }
 
-/** @throws TableError */
+/** Finds the line with which the table begins, and its separator. @throws TableError */
 function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
   const fits = (cells: Cells) =>
     !isComment({ cells }) && !/[;\t]/.test(cells.slice(0, 2).join()) && isRow(cells)
   const header = findHeader(text, (cells) => !isComment({ cells }) && isHeader(cells))
   if (header !== undefined) {
-    // Sorting a sheet may move its header down.
+    // A row above the header is refused, because it would be skipped as a title. Sorting a sheet
+    // may move its header down.
     const above = cellsOf(headOf(text)[header.line - 2] ?? '', header.separator) ?? []
     if (above.length === header.cells.length && above.filter(Boolean).length > 2 && fits(above))
       throw new TableError(
@@ -144,7 +150,8 @@ function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
     return header
   }
 
-  // Otherwise the last row of the head shows the separator, because the first lines may be titles.
+  // There is no header that fits the shape. The separator is taken from the last row among the
+  // first lines, because the very first lines may be titles.
   const lines = headOf(text)
   const rowIn = (line: string) => findHeader(line, fits, [...SEPARATORS, ' '])
   const { separator, cells: sample } = rowIn(lines.findLast(rowIn) ?? '') ?? {
@@ -169,7 +176,7 @@ function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
 
 // ── columns ──
 
-/** A column, and the milliseconds of the unit that its name ends with. */
+/** A column: its index, and the milliseconds of the unit that its name ends with, if any. */
 export interface Named {
   readonly at: number
   readonly unitMs?: number | undefined
@@ -188,7 +195,7 @@ export function columnsNamed(header: Cells, names: readonly string[]): Named[] {
   })
 }
 
-/** A column's name, whatever its letter case and punctuation. */
+/** A column's name in lower case and without punctuation, for comparing names. */
 export function lettersOf(name: string): string {
   return name.toLowerCase().replace(/[^\p{L}\d]/gu, '')
 }
@@ -211,7 +218,7 @@ export function unitOf(word: string): number | undefined {
 }
 
 /**
- * Refuses a title that names another unit than the one in which the numbers below it would be read.
+ * Refuses a title that names a unit other than the one in which the table's numbers would be read.
  * @param example a header that names a unit
  * @throws TableError
  */
@@ -241,9 +248,9 @@ export function isQuantity(cell = ''): boolean {
 }
 
 /**
- * A function that reads a number into milliseconds, or throws CellError. A cell's own unit precedes
- * `unitMs`.
- * @param cells all that it will be given. They show the decimal mark
+ * Returns a function that reads a cell as milliseconds, or throws CellError. If the cell names a
+ * unit, that overrides `unitMs`.
+ * @param cells all cells that the function will be given. They are scanned for the decimal mark
  */
 export function timeReader({ start }: DataTable, cells: IteratorObject<string>) {
   const numbers = numberColumn(start.separator)

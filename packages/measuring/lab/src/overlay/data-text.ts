@@ -10,6 +10,7 @@ import { HEAD_LINES, headOf, TableError } from '../spreadsheet/table.ts'
 /** A little less than the longest string of V8. */
 export const DATA_BYTES = 500 * 1024 * 1024
 /**
+ * The limit on unpacking a gzipped file: `factor` times its size, but at least `freeBytes`.
  * Measurements shrink to a tenth or so. A file that grows far more would cost seconds and
  * gigabytes.
  */
@@ -37,8 +38,9 @@ export interface Line {
 }
 
 /**
- * Says what else a file may be, from the first of its lines that are no comments. That replaces the
- * reader's message, whose remedy would damage a file of another format.
+ * Guesses the real format of a file that was refused, from its first lines without comments. The
+ * result, if any, replaces the reader's message, whose advice would be harmful for a file of
+ * another format.
  */
 export type Advisor = (lines: readonly string[], message: string) => string | undefined
 
@@ -59,7 +61,11 @@ export function readDataText<T>(path: string, advise: Advisor, read: (text: Data
   }
 }
 
-/** @param header finds a comment that counts as a line, without its # @throws TableError */
+/**
+ * The lines of a text that are neither empty nor comments.
+ * @param header matches a comment that is a header. It is yielded too, without its #
+ * @throws TableError
+ */
 export function* linesOf(whole: string, header?: RegExp): Generator<Line> {
   for (let from = 0, line = 1; from < whole.length; line++) {
     const end = whole.indexOf('\n', from) + 1 || whole.length

@@ -1,8 +1,11 @@
 // What a protocol can call in the overlay simulation: the global view of the network, and each
 // node's handle on the simulation. They implement `Network` and `Seat` of ../protocols/peer.ts.
-// Arguments come from users' code, so they are checked here. A host is the simulation's record of a
-// node, and its `state` is the protocol's `Peer`. Its `session` changes when it leaves or joins
-// again, which ends its timers. Once the world is frozen, repeating timers end too.
+// Arguments come from users' code, so they are checked here.
+//
+// A host (host.ts) is the simulation's record of a node, and its `state` is the protocol's `Peer`.
+// The host's `session` changes when it leaves or joins again, which ends its timers. Repeating
+// timers also end once the world is frozen, that is, once `overlay.static` has fixed the routing
+// tables.
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupOptions, Message, Network, Peer, Seat } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
@@ -50,6 +53,7 @@ export function globalView(world: World): Network {
   }
 }
 
+/** The options that a message and a lookup may have. */
 const MESSAGE = ['run', 'reply', 'timeout', 'lookup', 'bytes']
 const LOOKUP = ['purpose', 'via', 'partOf', 'state', 'done']
 
@@ -150,7 +154,7 @@ export class NodeHandle implements Seat {
 
   joined(): void {
     if (!this.#isActive()) return
-    // A member that has joined again starts new timers.
+    // If a member has joined again, its old timers end, because `start` sets new ones.
     if (this.#host.hasJoined) this.#host.session++
     this.#parts.membership.admit(this.#host)
     this.#host.peer.start(false)

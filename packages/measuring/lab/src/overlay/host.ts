@@ -17,17 +17,18 @@ export class Host {
   hasJoined = false
   /** Whether the host is sending its last messages. */
   isLeaving = false
-  /** Changes when it leaves or joins again, which ends its timers. */
+  /** A counter that increases when the host leaves or joins again. That ends its timers. */
   session = 0
   leavesAt = Number.POSITIVE_INFINITY
   /** The host's index in the list of online hosts. */
   place = -1
+  /** The requests that the host has answered, and the bytes that it has sent and received. */
   served = 0
   sent = 0
   received = 0
   /**
-   * When it came online, or when measuring began if that is later; and the bytes that had been
-   * broadcast by then.
+   * `since` is when the host came online, or when measuring began if that is later.
+   * `broadcastBefore` is the value that `World.broadcast` had then.
    */
   since = 0
   broadcastBefore = 0

@@ -43,15 +43,15 @@ export interface IdSet extends Ids {
 const NONE = new Int32Array(0)
 
 export class SortedIds implements IdSet {
-  /** Valid up to `size`. */
+  /** The ids in ascending order. Only the first `size` entries are valid. */
   list: Int32Array = NONE
   size = 0
   /**
-   * A number for each id, at the same index, once `stamp` has been called. It costs a tenth of the
-   * memory of a Map.
+   * A number for each id, at the same index, once `stamp` has been called. Kademlia keeps the time
+   * of the last contact here. It costs a tenth of the memory of a Map.
    */
   #stamps: Int32Array | undefined
-  /** Whether `list` may belong to another set. */
+  /** Whether this is a result of `between`, which may share its `list`, and so is read-only. */
   #isPart = false
   readonly #geometry: Geometry
 
@@ -106,7 +106,7 @@ export class SortedIds implements IdSet {
     return part
   }
 
-  /** Floyd's algorithm. */
+  /** Draws without replacement, by Floyd's algorithm. */
   sample(count: number, random: Prng): number[] {
     const chosen: number[] = []
     for (let end = Math.max(0, this.size - Math.floor(count)); end < this.size; end++) {

@@ -1,6 +1,7 @@
-// Refuses a table with a column that the lab does not read, but that may change what its rows mean:
-// a row may be a downtime, have further sessions, or name its own unit. Notes and labels are
-// ignored.
+// Refuses a data file (trace.ts, matrix.ts) with a column that the lab does not read, but that may
+// change what its rows mean. For example, a column `status` may say that a row is a downtime,
+// `start2` may hold a further session, and `unit` may give each row its own unit. Columns of notes
+// and labels are ignored.
 import { TableError } from '../spreadsheet/table.ts'
 import { type DataTable, isDate, isQuantity, lettersOf, type Named } from './data-file.ts'
 
@@ -11,7 +12,10 @@ const [IS_ONLINE, IS_OFFLINE] = [anyOf(`${ONLINE}|true|yes|1`), anyOf(OFFLINE)]
 const IS_NO = anyOf('false|no|0')
 const IS_STATE = anyOf(`${ONLINE}|true|false|yes|no|lost|ended|censored`)
 
-/** By a column's name: whether one of its cells may change the meaning of the row. */
+/**
+ * Pairs of a pattern for a column's name, and a test of whether a cell in that column may change
+ * the meaning of its row. The first pattern matches a column without a name.
+ */
 const DOUBTS: readonly (readonly [names: RegExp, matters: (cell: string) => boolean])[] = [
   [anyOf(''), (cell) => isQuantity(cell) || isDate(cell) || IS_STATE.test(cell)],
   [
@@ -27,8 +31,8 @@ const DOUBTS: readonly (readonly [names: RegExp, matters: (cell: string) => bool
   [anyOf('timezone|tz|utcoffset'), (cell) => !/^(?:utc|gmt|z|0)$/i.test(cell)]
 ]
 /**
- * With one of these names, a number is a statistic of the node, and only a word or a flag is its
- * state.
+ * In a column with one of these names, a number is a statistic of the node, and is harmless. Only a
+ * word, such as `down` or `no`, can be the row's state.
  */
 const MEASURES = anyOf('uptime|downtime|availability|timeout')
 

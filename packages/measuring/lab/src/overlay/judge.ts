@@ -12,8 +12,9 @@
 //   found           the nodes that the protocol has declared as its result. If undefined, the
 //                   lookup is judged by the nodes that it has met
 //   isRequest       it is a lookup or a get of the workload, or a part of one
-//   farthest        the greatest distance from the key at which a node counts as an answer. In
-//                   Chord, `owner` may name the node that is sought instead
+//   farthest        the greatest distance from the key at which a node counts as an answer
+//   owner           in Chord, the node that is responsible for the key. If it is set, the lookup
+//                   seeks the node before it, and `farthest` is not used
 import { type LookupRow, rounded, type WantedRow } from '../rows.ts'
 import type { Host } from './host.ts'
 import type { LookupState } from './lookup.ts'
@@ -26,8 +27,8 @@ const NOBODY: readonly Host[] = []
 export class Judge {
   readonly #world: World
   /**
-   * Whether a lookup ends at the node before the key, as in Chord. The key's owner is that node's
-   * successor.
+   * Whether a lookup ends at the node before the key, as in Chord. That node's successor is
+   * responsible for the key.
    */
   readonly #endsBefore: boolean
 
@@ -37,8 +38,8 @@ export class Judge {
   }
 
   /**
-   * Notes in the lookup which nodes are responsible for its key. Not for objects, nor for
-   * maintenance lookups that seek all nearby nodes.
+   * Notes in the lookup which nodes are responsible for its key. That is skipped for gets and puts
+   * of objects, and for maintenance lookups that seek all nearby nodes.
    */
   setTargets(lookup: LookupState): void {
     if (lookup.object !== undefined || !(lookup.isRequest || lookup.endsWhenReached)) return
@@ -116,9 +117,9 @@ export class Judge {
   }
 
   /**
-   * The milliseconds that remain after a lookup has ended, depending on what the experiment
-   * measures. A recursive lookup ends at the destination, which still has to reply. After an
-   * iterative lookup, the message still has to be sent.
+   * The milliseconds to add to a lookup's latency after it has ended, according to
+   * `workload.until`. A recursive lookup ends at the destination, whose reply still has to travel
+   * back. After an iterative lookup, a message still has to be sent to the node that was found.
    */
   finalHopMs({ at, from, answerer, mode }: LookupState): number {
     const isRecursive = mode === 'recursive' || at !== from
@@ -173,7 +174,8 @@ export class Judge {
 
   /**
    * Decides whether a lookup that has ended was a success, and reports its row. `isForOne` means
-   * that one responsible node is enough.
+   * that reaching one responsible node is enough. `wanted` counts the nodes that the lookup should
+   * have found, and `found` those among them that it did find.
    */
   record(lookup: LookupState): void {
     const { recorder, phase, protocol } = this.#world
@@ -185,8 +187,8 @@ export class Judge {
     // If the object is lost, there is nothing to find.
     let wanted = holders === 0 ? found : 1
     let hasNearest = found === 1
-    // If one node is enough, the counts above stand, and only `halley lab why` needs the list of
-    // wanted nodes.
+    // If one node is enough, the counts above are final, and only `halley lab why` needs the list
+    // of wanted nodes.
     if (!isForOne || recorder.wanted !== undefined) {
       const all = this.#findWanted(lookup, isForOne)
       if (!isForOne) {
@@ -194,7 +196,8 @@ export class Judge {
         found = all.filter(({ isFound }) => isFound).length
         hasNearest = all[0]?.isFound === true
       }
-      // Chord's lookup seeks the owner of the key, although it ends at the node before it.
+      // In Chord, the wanted node is the one responsible for the key, although the lookup ends at
+      // the node before it.
       const sought = isForOne && lookup.owner ? [{ id: lookup.owner.id, isFound: hasNearest }] : all
       for (const { id, isFound } of sought)
         recorder.wanted?.({
@@ -233,10 +236,12 @@ export class Judge {
   }
 
   /**
-   * Why a lookup has missed a node, if its steps do not show that. `displaced`: the node holds the
-   * object, but others are responsible for the key now. `successors`, in Chord: the nearest node
-   * reached (`last`) has an outdated list: its first successor is wrong, or it precedes the key and
-   * still missed.
+   * Why a lookup has missed a node, for `halley lab why`, if its steps do not show that:
+   *
+   *   left         the node is offline
+   *   displaced    the node holds the object, but other nodes are responsible for the key now
+   *   successors   in Chord, the nearest node that was reached (`last`) has an outdated list of
+   *                successors: its first one is wrong, or it precedes the key and still missed
    */
   #causeOfMiss(lookup: LookupState, host: Host): Pick<WantedRow, 'cause'> {
     const { members, settings } = this.#world
@@ -254,6 +259,7 @@ export class Judge {
     return isStale || last.id === members.predecessor(key) ? { cause: 'successors' } : {}
   }
 
+  /** The lookup's latency, as a multiple of the direct trip to the node that it has found. */
   #stretch({ from, answerer, ms }: LookupState): { readonly stretch?: number } {
     if (answerer === undefined || answerer === from) return {}
     const straight =
@@ -262,7 +268,10 @@ export class Judge {
     return straight > 0 ? { stretch: rounded(ms / straight) } : {}
   }
 
-  /** The nodes responsible for the key at this moment, the nearest first. */
+  /**
+   * The nodes that the lookup should have found at this moment, the nearest first, each with
+   * whether it did: the holders of the object, or else the nodes responsible for the key.
+   */
   #findWanted(
     lookup: LookupState,
     isForOne: boolean

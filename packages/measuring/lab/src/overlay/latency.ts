@@ -13,7 +13,7 @@ import type { Matrix } from './matrix.ts'
 import { matrixFor } from './matrix-fit.ts'
 
 export interface Latency {
-  /** Places the nodes up to this number that have no place yet. */
+  /** Gives a position in the model to each node up to this number that has none yet. */
   place(node: number): void
   /** Milliseconds to a node and back, without jitter. */
   roundTrip(from: number, to: number): number
@@ -141,11 +141,12 @@ export function retransmitDelay(loss: number, roundTrip: number, prng: Prng): nu
   return ms
 }
 
-/** With a mean of 1. */
+/** Draws from the exponential distribution with a mean of 1. */
 export function exponential(prng: Prng): number {
   return -Math.log(1 - prng.next())
 }
 
+/** Draws from the standard normal distribution, by the method of Box and Muller. */
 export function normal(prng: Prng): number {
   return Math.sqrt(2 * exponential(prng)) * Math.cos(2 * Math.PI * prng.next())
 }

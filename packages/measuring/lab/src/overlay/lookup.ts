@@ -81,7 +81,10 @@ export class LookupState implements Lookup {
   nearest: number | undefined
   /** The distance of the farthest node that is responsible for the key. */
   farthest = -1
-  /** In Chord's space: the node that owns the key, unless the lookup seeks the node before it. */
+  /**
+   * In Chord's space: the node that is responsible for the key. Undefined if the lookup seeks the
+   * node before the key for its own sake, as a join does.
+   */
   owner: Host | undefined
   /** The responsible node that was reached in the fewest hops. */
   answerer: Host | undefined

@@ -8,7 +8,7 @@ import type { DataLog, DataSummary } from './data-file.ts'
 import { DATA_BYTES } from './data-text.ts'
 import { type Matrix, type MeasuredMatrix, readMatrix } from './matrix.ts'
 
-/** The median round trip of any network on Earth that is larger than one building. */
+/** The range of the median round trip in any network on Earth that is larger than one building. */
 const PLAUSIBLE_MS = { least: 1, most: 2_000 }
 
 /** @throws DataError */

@@ -63,7 +63,7 @@ const UNIT_MS: Readonly<Record<Format, number>> = { table: 1, king: 0.001, mking
 /** A matrix of this many hosts takes 400 MB. */
 const MAX_HOSTS = 10_000
 const MAX_MS = 600_000
-/** A host may have a number as its name, but not such a one. */
+/** A host's name may be a whole number, but not a fraction, which must be a round trip. */
 const FRACTION = /^\d+[.,]\d+$/
 
 const FROM = ['from', 'src', 'source']
@@ -78,7 +78,10 @@ const SHAPE: Shape = {
   limit: hostCounter
 }
 
-/** Refuses a table with too many hosts as soon as that shows. @throws TableError */
+/**
+ * Refuses a table with too many hosts while it is read. Returns the check for each row.
+ * @throws TableError
+ */
 function hostCounter(start: Start): (row: Row) => void {
   const { line, cells } = start
   const mayHaveNames = cells[0] === '' || !isTime(cells[0]) || cells.at(-1) === ''
@@ -108,7 +111,8 @@ function widthOf({ cells }: Row): number {
 }
 
 /**
- * The two directions of a pair are averaged. Missing values get the row's median.
+ * Reads a file of round trips. The two directions of a pair are averaged. A missing value gets the
+ * median of its row.
  * @throws DataError
  */
 export function readMatrix(
@@ -197,7 +201,11 @@ function describe(
     )
 }
 
-/** Undefined if the table is a list of pairs. @throws TableError */
+/**
+ * Reads the table as a matrix, and works out whether it has the names of its hosts above it, beside
+ * it, or both. Returns undefined if the table is a list of pairs.
+ * @throws TableError
+ */
 function asMatrix(table: DataTable, format: Format): Measured | undefined {
   const { start } = table
   if (SHAPE.isHeader(start.cells)) return undefined
@@ -210,7 +218,8 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   const [corner = '', ...above] = start.cells.slice(0, width).map(hostOf)
   const beside = Array.from(below().take(MAX_HOSTS + 1), ({ cells }) => hostOf(cells[0]))
   const rowOf = new Map(above.map((name, at) => [name, at]))
-  // Symmetry also makes the first row and column equal. The top left cell tells the two apart.
+  // `hasBothNames`: the first row and the first column hold names. They are equal then, but so are
+  // they in a symmetric matrix without names. The top left cell tells the two cases apart.
   const hasBothNames =
     (corner === '' || !isTime(corner)) &&
     height === width &&
@@ -233,7 +242,8 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   )
   const isSymmetric = (all: string[][]) =>
     all.every((row, from) => all.every((other, to) => (row[to] ?? '') === (other[from] ?? '')))
-  // Pairs may be square by chance, as `1,2,40` `1,3,90` `2,3,70` are.
+  // A list of pairs has three columns, so with three rows it is square by chance, as `1,2,40`
+  // `1,3,90` `2,3,70` is.
   const isLikeMatrix = () => hasZeroDiagonal || isSymmetric(trips().toArray())
   if (width === 3 && !hasBothNames && !(isSquare && isLikeMatrix())) return undefined
   if (!isSquare) {
@@ -248,8 +258,8 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
     )
   }
   if (size > MAX_HOSTS) throw tooManyHosts(start)
-  // Half a matrix without its diagonal loses an empty row and column, so its hosts would be
-  // shifted.
+  // A triangular matrix without its diagonal and without names is refused. It would have lost an
+  // empty row and column, so its hosts would be shifted.
   const isHalf =
     trips().every((row, at) => !row.slice(0, at).some(Boolean)) ||
     trips().every((row, at) => !row.slice(at + 1).some(Boolean))
@@ -327,8 +337,8 @@ function pairColumnsOf({ start }: DataTable): readonly [Named, Named, Named] {
 }
 
 /**
- * `read` reads a cell into milliseconds, or into 0 if it was not measured. `unit` says whether the
- * header or a cell so far has named one.
+ * Returns `read`, which reads a cell as milliseconds, or as 0 if it was not measured, and `unit`,
+ * which says whether the header or any cell so far has named a unit.
  * @throws TableError
  */
 function tripReader(
@@ -357,7 +367,7 @@ function tripReader(
   return { read, unit }
 }
 
-/** A host's name, whatever its letter case and final dot. */
+/** A host's name in lower case and without a final dot, for comparing names. */
 function hostOf(cell = ''): string {
   return cell.toLowerCase().replace(/\.$/, '')
 }

@@ -32,10 +32,10 @@ export class Membership {
   /** The nodes with which the run begins. */
   readonly #first: Host[] = []
   readonly #sybils = new Set<Host>()
-  /** The coming sessions of each node of a trace. */
+  /** The remaining sessions of each node of a trace. */
   readonly #traces = new Map<Host, Session[]>()
   #churn: Churn
-  /** How many nodes divide the key space, if their ids are even. */
+  /** The number of initial nodes. With `overlay.ids: even`, they divide the key space evenly. */
   #nodes: number
   #arrivals = 0
   #hasAdmitted = false
@@ -60,8 +60,9 @@ export class Membership {
     yield* this.#createFirst()
     yield* this.#placeSybils()
     const first = this.#first
-    // Either the nodes join one at a time, so early that the last arrives just before `readyAt`, or
-    // each fills its table from the list of all.
+    // With `overlay.tables: joined`, the nodes join one at a time, starting so early that the last
+    // arrives just before `readyAt`. Otherwise each node fills its table from the list of all
+    // nodes.
     if (overlay.tables === 'joined' && !['chord', 'ring'].includes(world.protocol.family)) {
       world.queue.now = readyAt - JOIN_GAP_MS * first.length
       for (const [at, host] of first.entries())
@@ -116,7 +117,7 @@ export class Membership {
       }
   }
 
-  /** @param beside for a Sybil: its id, which is next to a key */
+  /** Creates a host and its peer. @param beside for a Sybil: its id, which is next to a key */
   #create(beside?: number): Host {
     const world = this.#world
     const { ids } = world.random
@@ -152,6 +153,7 @@ export class Membership {
     }
   }
 
+  /** Brings a host online, and schedules its departure. */
   #enter(host: Host): void {
     const { online, adversaries } = this.#world
     host.isOnline = true
@@ -171,6 +173,7 @@ export class Membership {
     })
   }
 
+  /** A host comes online during the run, and begins to join. */
   #arrive(host: Host): void {
     const next = this.#traces.get(host)?.shift()
     if (next !== undefined) host.leavesAt = next.to
@@ -182,12 +185,12 @@ export class Membership {
     this.join(host)
   }
 
-  /** Whether many nodes have come, and none has completed its join. */
+  /** Whether many nodes have arrived, but none has completed its join. */
   get isClosed(): boolean {
     return this.#arrivals >= MANY_ARRIVALS && !this.#hasAdmitted
   }
 
-  /** Has the protocol join a node through a random member. */
+  /** Lets the protocol join a node through a random member. */
   join(host: Host): void {
     const world = this.#world
     const { members } = world
@@ -195,7 +198,7 @@ export class Membership {
     if (world.isFrozen) return this.admit(host)
     const via = members.size === 0 ? undefined : members.at(world.random.upkeep.below(members.size))
     if (via !== host.id) host.peer.join(via)
-    // The node has picked itself, or is alone.
+    // The node has picked itself, or is the only member, so it tries again later.
     else world.at(world.now + (members.size > 1 ? 1 : JOIN_AGAIN_MS), () => this.join(host))
   }
 

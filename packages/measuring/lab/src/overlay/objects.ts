@@ -1,5 +1,5 @@
-// The objects of a workload in the overlay simulation: which nodes hold each, for good or in their
-// caches.
+// The objects of a workload in the overlay simulation: which nodes hold each one, permanently or in
+// their caches.
 import type { Prng } from '@halley/basics'
 import type { Phase } from '../experiment/settings.ts'
 import type { Host } from './host.ts'
@@ -9,7 +9,7 @@ import { SPACE } from './space.ts'
 export interface StoredObject {
   readonly key: number
   holders: Host[]
-  /** When the cached copy expires. */
+  /** The nodes that have a cached copy, each with the time at which it expires. */
   readonly cached: Map<Host, number>
 }
 
@@ -21,7 +21,7 @@ export class Objects {
   readonly all: readonly StoredObject[]
   readonly #clock: Clock
   readonly #byKey: ReadonlyMap<number, StoredObject>
-  /** What each node keeps for good. */
+  /** The objects that each node holds permanently. */
   readonly #held = new Map<Host, Set<StoredObject>>()
 
   constructor(count: number, random: Prng, clock: Clock) {
@@ -71,6 +71,7 @@ export class Objects {
     object.cached.set(host, this.#clock.now + lifetime)
   }
 
+  /** Forgets the objects of a host that has left for good. */
   drop(host: Host): void {
     this.#held.delete(host)
   }

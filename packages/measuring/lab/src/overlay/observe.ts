@@ -16,9 +16,9 @@ interface Span {
 const OPEN_MS = 300_000
 
 /**
- * The session lengths that the observer measures. Only sessions that begin in the first half of the
- * observation count, because later ones would be truncated. Sessions that may have begun before the
- * observation do not count either.
+ * The session lengths that the observer measures for one real session. Only those that begin in the
+ * first half of the observation count, because later ones would be truncated. Those that may have
+ * begun before the observation do not count either.
  */
 export function observedSessions(
   session: Span,

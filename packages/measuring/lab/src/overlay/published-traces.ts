@@ -11,7 +11,7 @@ import { isRounded, LATEST_MS, ROUNDED, rowCounter, type Stay } from './stays.ts
 
 export type PublishedFormat = 'avt' | 'evt' | 'fta'
 
-/** Each throws TableError. `doubt` is told what may be a mistake in the file. */
+/** The reader of each format. It throws TableError, and passes possible mistakes to `doubt`. */
 export const PUBLISHED_TRACES: Readonly<
   Record<PublishedFormat, (whole: string, doubt: (text: string) => void) => Stay[]>
 > = { avt: readAvt, evt: readEvt, fta: readFta }
@@ -84,7 +84,7 @@ function readAvt(whole: string): Stay[] {
   return stays
 }
 
-/** A node that is up at the end stays. */
+/** Reads the format `evt`. The session of a node that is up at the end of the file never ends. */
 function readEvt(whole: string): Stay[] {
   const events: { line: number; node: string; at: number; isUp: boolean }[] = []
   const count = rowCounter()
@@ -185,7 +185,7 @@ function readFta(whole: string, doubt: (text: string) => void): Stay[] {
   return uptimes.flat()
 }
 
-/** The start or the end of a row's period. */
+/** The start (`step` 1) or the end (-1) of the period in one row. */
 interface Change {
   readonly at: number
   readonly kind: 'up' | 'down'
@@ -210,8 +210,8 @@ function uptimesOf(node: string, changes: Change[]): Stay[] {
 }
 
 /**
- * The archive pads its cells with spaces, and has only those in its header. A spreadsheet saves
- * CSV.
+ * The cells of a line. The archive pads its cells with spaces, and separates the names in its
+ * header by spaces alone. A file that a spreadsheet has saved is CSV.
  */
 function ftaCellsOf(text: string): string[] {
   const separator = ['\t', ';', ','].find((one) => text.includes(one)) ?? ' '

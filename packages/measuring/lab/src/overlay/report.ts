@@ -1,5 +1,5 @@
-// The row of a node in the results of the overlay simulation: its traffic and its routing table,
-// when it leaves or the run ends.
+// Builds the row of each node in the results of the overlay simulation (`NodeRow` in ../rows.ts):
+// its traffic and its routing table. A node is reported when it leaves, or when the run ends.
 import { Halley } from '../protocols/halley.ts'
 import { Kademlia } from '../protocols/kademlia.ts'
 import { Pastry } from '../protocols/pastry.ts'
@@ -67,7 +67,7 @@ export class Report {
       }
       yield
     }
-    // An in-degree depends on every table.
+    // `known` counts the tables that list each node. It is reported only if all tables are filled.
     const hasAllTables = online.every(hasTable)
     const living = members.list.subarray(0, members.size)
     const { replicas } = world.settings.overlay
@@ -137,7 +137,7 @@ export class Report {
     )
   }
 
-  /** How many of the nodes nearest to this one it knows. */
+  /** How many of the nodes that are nearest to this peer are in its table. */
   #countNear(peer: Kademlia): number {
     const { members, geometry, settings } = this.#world
     const wanted = peer instanceof Pastry ? settings.overlay.siblings : settings.overlay.k

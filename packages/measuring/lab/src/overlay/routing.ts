@@ -1,12 +1,17 @@
-// Moves the lookups of the overlay simulation along. A lookup is iterative (its origin asks each
-// node), recursive (each node passes it on), or the protocol sends its messages itself. At each
-// step the protocol's rules (../protocols/peer.ts) choose the nodes.
+// Runs the lookups of the overlay simulation. A lookup is iterative (its origin asks each node),
+// recursive (each node passes it on), or "own" (the protocol sends the messages itself). At each
+// step the protocol's methods (../protocols/peer.ts) choose the nodes.
 //
 // The judge (judge.ts) knows which nodes are responsible for a key, and records the results. A path
-// is one of an iterative lookup's disjoint searches, with its shortlist of candidates. In a lookup
-// (lookup.ts), `from` is the origin, `at` the node that has it now, and `depth` the hops to the
-// node reached last. `hops` is -1 until it reaches a responsible node or a holder, `number` is -1
-// unless it is measured, and `unfinished` counts its open requests and parts.
+// is one of an iterative lookup's disjoint searches, with its shortlist of candidates
+// (shortlist.ts). These fields of a lookup (lookup.ts) matter here:
+//
+//   from, at     the origin, and the node that has the lookup now
+//   depth        the hops to the node that was reached last
+//   hops         the hops to a responsible node or a holder; -1 until one is reached
+//   number       its number in the results; -1 unless it is measured
+//   whole        the lookup that this one is a part of, if any
+//   unfinished   the number of its requests in flight and of its running parts
 import { type LookupOptions, type Message, Peer } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
 import { brief, checked, listOf } from './ids.ts'
@@ -19,7 +24,10 @@ import type { World } from './world.ts'
 
 /** The minimum capacity of a lookup's shortlist. */
 const CANDIDATES = 64
-/** A recursive lookup that is past its timeout after this many hops is taken to be in a loop. */
+/**
+ * A recursive lookup is ended if it is past its timeout after this many hops, because it is
+ * probably in a loop.
+ */
 const MANY_HOPS = 64
 
 export class Routing implements Driver {
@@ -29,14 +37,15 @@ export class Routing implements Driver {
   readonly modes = new Set<LookupState['mode']>()
   readonly world: World
   readonly #judge: Judge
+  /** Whether the protocol overrides `prefer`. If not, listing the candidates for it is skipped. */
   readonly #hasPreference: boolean
   #measured = 0
   /** The running lookups that the protocol carries out itself, the oldest first. */
   readonly #own = new Set<LookupState>()
   #isWatching = false
   /**
-   * Whether such a lookup has ever ended properly. If none has, one that never ends is reported as
-   * a bug of the protocol.
+   * Whether any such lookup has ended properly. If none has, a lookup that times out with nothing
+   * in flight is reported as a bug of the protocol.
    */
   #hasEndedOwn = false
 
@@ -157,7 +166,10 @@ export class Routing implements Driver {
       world.objects.cache(object, world.host(id), lifetime)
   }
 
-  /** Records that a lookup has reached a node. @param at the node that has the lookup now */
+  /**
+   * Records that a lookup, and the lookup that it is a part of, has reached a node.
+   * @param at the node that has the lookup now
+   */
   #reach(lookup: LookupState, host: Host, depth: number, at: Host): void {
     if ((lookup.hops < 0 || depth < lookup.hops) && this.#judge.isAnswer(lookup, host)) {
       lookup.hops = depth
@@ -200,7 +212,10 @@ export class Routing implements Driver {
     new Step(this, lookup, id, depth, path).send(path === undefined, lookup)
   }
 
-  /** Hands a lookup over to the simulation. Returns false if it has ended. */
+  /**
+   * Changes a lookup's mode from `own`, so that the simulation routes it from now on. Returns false
+   * if the lookup has ended.
+   */
   #take(lookup: LookupState, mode: LookupState['mode']): boolean {
     if (!lookup.isRunning) return false
     if (lookup.mode !== 'own')
@@ -293,8 +308,8 @@ export class Routing implements Driver {
     const { overlay, adversaries } = this.world.settings
     const ms = this.world.now - sentAt
     path.end(to.id, lookup.distanceOf(to.id), true)
-    // With `first`, another answer of this round has come before, so the nodes that this one names
-    // are ignored.
+    // With `overlay.parallel: first`, only the first answer of a round counts. This one is later,
+    // so the nodes that it names are ignored.
     if (overlay.parallel === 'first' && round < path.round && lookup.answerer !== to) {
       this.#judge.recordStep(lookup, to, ms, undefined, named.length)
       return this.#continuePath(lookup, path)
@@ -327,8 +342,8 @@ export class Routing implements Driver {
   #continuePath(lookup: LookupState, path: Shortlist, added = 0): void {
     const { parallel, end } = this.world.settings.overlay
     const { alpha, width } = lookup
-    // The most requests in flight are α. But `loose` and `first` (../experiment/settings.ts) add
-    // one for each new node, up to α more.
+    // At most α requests are in flight. The exceptions are `overlay.parallel: loose` and `first`
+    // (../experiment/settings.ts), which add a request for each new node, up to α more.
     const more = path.running + Math.min(added, alpha)
     const max =
       parallel === 'loose'
@@ -348,8 +363,8 @@ export class Routing implements Driver {
       }
       if (path.running > 0) return
     }
-    // With `asksAgain`, a full answer (`hasMore`) may have left contacts out. If all nearer ones
-    // were silent, the nearest node that answered is asked again.
+    // With `asksAgain`, a full answer (`hasMore`) may have left contacts out. So if all nearer
+    // candidates were silent, the nearest node that has answered is asked again, for twice as many.
     if (lookup.hasMore && lookup.hops < 0 && path.reopen()) {
       lookup.returned *= 2
       return this.#continuePath(lookup, path)

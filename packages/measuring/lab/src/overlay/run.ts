@@ -1,5 +1,5 @@
-// Runs the overlay simulation in batches. Between batches it yields to the event loop and checks
-// the abort signal.
+// The runner (../runners.ts) of the overlay simulation (simulation.ts). It works in batches.
+// Between batches it yields to the event loop and checks the abort signal.
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { Halley } from '../protocols/halley.ts'
@@ -10,8 +10,8 @@ import { Simulation } from './simulation.ts'
 
 const BATCH_MS = 100
 /**
- * The real clock is read after this many events. They are few, because a user's protocol may be
- * slow.
+ * The number of events between two reads of the real clock. It is small, because a user's protocol
+ * may be slow.
  */
 const EVENTS = 10
 

@@ -3,8 +3,8 @@
 // of its disjoint paths (as in S/Kademlia).
 
 /**
- * A candidate's mark packs two numbers. The low bits are its status. The others are its depth: the
- * number of hops to it, including itself.
+ * The states of a candidate. Its entry in `#marks` packs two numbers: the state in the two low bits
+ * (the mask STATE), and above them its depth, the number of hops to it, including itself.
  */
 const NEW = 0
 const ASKED = 1
@@ -100,7 +100,7 @@ export class Shortlist {
     return true
   }
 
-  /** Returns the depth of the candidate. */
+  /** Notes that the candidate at this index is being asked, and returns its depth. */
   ask(at: number): number {
     const mark = this.#marks[at] as number
     this.#marks[at] = mark | ASKED
@@ -109,7 +109,8 @@ export class Shortlist {
   }
 
   /**
-   * Makes the nearest candidate that has answered eligible again, if all nearer ones have failed.
+   * Makes the nearest candidate that has answered eligible again. Returns false if none has
+   * answered, or if it is the nearest of all, because then no nearer candidate has failed.
    */
   reopen(): boolean {
     const at = this.#marks.findIndex((mark) => (mark & STATE) === ANSWERED)

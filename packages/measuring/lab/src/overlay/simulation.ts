@@ -23,8 +23,8 @@ import { beginRequests, firstPutAt, storeObjects } from './workload.ts'
 import { World } from './world.ts'
 
 /**
- * A limit on pending events that only a faulty protocol reaches. It grows with the number of nodes,
- * and has a minimum.
+ * The limit on pending events is MIN_EVENTS plus this many for each node. Only a faulty protocol
+ * reaches it.
  */
 const MAX_EVENTS_PER_NODE = 500
 const MIN_EVENTS = 2_000_000

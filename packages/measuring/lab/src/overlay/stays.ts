@@ -3,7 +3,7 @@
 import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
 import { TableError } from '../spreadsheet/table.ts'
 
-/** A period in which a node is online, in milliseconds as the file counts them. */
+/** A period in which a node is online, in milliseconds from the file's own time zero. */
 export interface Stay {
   readonly node: string
   readonly from: number
@@ -12,16 +12,19 @@ export interface Stay {
 
 /** Ten years. No experiment lasts as long, so a trace that begins later has Unix times. */
 export const ABSOLUTE_MS = 3.15e11
-/** A later time is a Unix time in a smaller unit than its column has. */
+/** A time beyond this must be a Unix time in a smaller unit than its column's header says. */
 export const LATEST_MS = 1_000 * ABSOLUTE_MS
 
 /** The heap that a row takes until it is a session. */
 const ROW_HEAP_BYTES = 300
 
-/** Follows a cell that `isRounded`. */
+/** The error message for a cell that `isRounded`. */
 export const ROUNDED = 'is a rounded Unix time; save it with all its digits'
 
-/** A spreadsheet saves a long number as it shows it, such as 1.80144E+09. */
+/**
+ * Whether the cell is a Unix time that has lost digits. A spreadsheet saves a long number as it
+ * shows it, such as 1.80144E+09.
+ */
 export function isRounded(cell: string, ms: number): boolean {
   return ms > ABSOLUTE_MS && /^\d[.,]\d{1,6}e\+?\d+$/i.test(cell)
 }

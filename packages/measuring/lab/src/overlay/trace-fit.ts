@@ -1,5 +1,9 @@
-// Fits a churn trace (trace.ts) to the run that replays it. A crawler sees its nodes one after the
-// other, so its trace begins with a single node, on which a run would store all objects.
+// Fits a churn trace (trace.ts) to the run that replays it, and warns if they do not match. All
+// runners call `sessionsFor`.
+//
+// A crawler sees its nodes one after the other, so its trace begins with a single node. A run would
+// store all of its objects on that node. So the nodes that come online while the trace "fills up"
+// to its usual size are treated as online from the start.
 import { showDuration } from '@halley/model'
 import { DataError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
@@ -8,8 +12,8 @@ import type { Session } from './trace.ts'
 import { readTrace } from './trace.ts'
 
 /**
- * Shares of the usual number of nodes: with the first a trace begins too small, and with the second
- * a network is full.
+ * Shares of the usual number of nodes. A trace that begins with no more than `small` of them is
+ * filled up. If fewer than `full` are online when the measurement begins, there is a warning.
  */
 const SHARES = { small: 0.5, full: 0.9 }
 /** A trace that fills up within this share of the measured time needs no warm-up. */
@@ -25,10 +29,10 @@ interface Level extends Session {
 }
 
 /**
- * Each node's sessions. If the trace begins too small and there are objects, the nodes that are
- * online when it has filled up are online from the start, unless `churn.fill` is off. Only the
- * warm-up is changed, and at most a negligible part of the measured time.
- * @param mostNodes that the runner can have online
+ * Returns each node's sessions. If the trace begins too small and there are objects, the nodes that
+ * are online when it has filled up are online from the start, unless `churn.fill` is off. That
+ * changes only the warm-up, and at most a negligible part of the measured time.
+ * @param mostNodes the most nodes that the runner can have online
  * @throws DataError
  */
 export function sessionsFor(
@@ -60,6 +64,8 @@ export function sessionsFor(
       `The trace ${path} has ${crowded.nodes} nodes online after ${showDuration(crowded.from)}, but at most ${mostNodes} whole or real nodes are possible. Keep only some of its nodes, or simulate depth: overlay.`
     )
   if (churn.fill === false) return trace
+  // `first` nodes are online at time 0. The usual number is `usual` during the measurement, and
+  // `later` over the whole trace.
   const first = levels[0]!.nodes
   const usual = medianOf(levels, measured)
   const later = usualOf(levels)
@@ -69,6 +75,7 @@ export function sessionsFor(
       `The trace ${path} has ${usual} of its usual ${later} nodes online while the run is measured.${skipAdvice(whole, measured, churn.skip)}`
     )
   if (usual === 0 || first > SHARES.small * usual) return trace
+  // The nodes that are online at `until` are moved to the start. There are `early` of them.
   const filledAt = levels.find(({ nodes }) => nodes >= usual)!.from
   const isInTime = filledAt <= measured.from + NEGLIGIBLE * (measured.to - measured.from)
   const until = isInTime ? filledAt : measured.from
@@ -86,7 +93,10 @@ export function sessionsFor(
   return isAdvanced ? trace.map((sessions) => advanced(sessions, until)) : trace
 }
 
-/** Why the run would see nothing of the trace, which is fatal, or too little. */
+/**
+ * Says why the run would see no churn of the trace (`isFatal`), or too little. Undefined if the
+ * trace fits.
+ */
 function misfitOf(path: string, trace: Trace, levels: readonly Level[], measured: Session) {
   const run = `the run lasts ${showDuration(measured.to)}`
   const unit = 'Check that its times are seconds; a table can name another unit, as in start (ms).'
@@ -108,8 +118,8 @@ function misfitOf(path: string, trace: Trace, levels: readonly Level[], measured
 }
 
 /**
- * Names a `churn.skip` with which the run begins at the usual size, and sees a departure. It is
- * tried first.
+ * Suggests a `churn.skip` with which the run begins at the usual size, and sees a departure. The
+ * value is tested before it is suggested.
  */
 function skipAdvice(whole: Trace, measured: Session, given: number): string {
   const levels = levelsOf(whole)
@@ -154,7 +164,7 @@ function skipped(trace: Trace, ms: number): Session[][] {
     .filter(({ length }) => length > 0)
 }
 
-/** If the node is online at `until`, it is so from the start. */
+/** A node's sessions, changed so that it is online from the start if it is online at `until`. */
 function advanced(sessions: Session[], until: number): Session[] {
   const [current, ...later] = sessions.filter(({ to }) => to > until)
   return current === undefined || current.from > until
@@ -162,7 +172,7 @@ function advanced(sessions: Session[], until: number): Session[] {
     : [{ from: 0, to: current.to }, ...later]
 }
 
-/** In order of time, from 0 to infinity. */
+/** The number of nodes online over time, as consecutive periods from 0 to infinity. */
 function levelsOf(trace: Trace): Level[] {
   const changes = new Map([[0, 0]])
   for (const { from, to } of trace.flat()) {
@@ -177,7 +187,7 @@ function levelsOf(trace: Trace): Level[] {
   })
 }
 
-/** At least this many nodes are online for half of the period. */
+/** The median number of nodes online: at least this many are online for half of the period. */
 function medianOf(levels: readonly Level[], period: Session): number {
   let left = (period.to - period.from) / 2
   for (const level of levels.toSorted((a, b) => b.nodes - a.nodes)) {
@@ -197,8 +207,8 @@ function overlapOf(one: Session, other: Session): number {
 }
 
 /**
- * The median size of a whole trace, over its changes. Over time, a long empty beginning would
- * decide it.
+ * The usual size of a whole trace: the median over the periods between its changes. A median over
+ * time would be decided by a long empty beginning.
  */
 function usualOf(levels: readonly Level[]): number {
   return levels.map(({ nodes }) => nodes).sort((a, b) => a - b)[levels.length >>> 1]!

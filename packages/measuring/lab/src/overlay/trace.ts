@@ -1,7 +1,10 @@
-// Reads a churn trace: a table with a row for each session. Its header names the columns of the
-// node, the start, and the end or the duration. Without a header, they are the first three, in
-// seconds.
-// A trace in a published format (published-traces.ts) takes the same way once its periods are read.
+// Reads a churn trace: a table with a row for each session, the time for which a node is online.
+// Its header names the columns of the node, the start, and the end or the duration. Without a
+// header, they are the first three, in seconds. A session is "censored" if its end was not
+// observed.
+//
+// The published formats are parsed by published-traces.ts, and then processed here like a table.
+// trace-fit.ts fits the result to a run.
 import { showDuration } from '@halley/model'
 import { type Row, TableError } from '../spreadsheet/table.ts'
 import { booleanOf, CellError, dateColumn } from '../spreadsheet/values.ts'
@@ -36,7 +39,10 @@ export interface Session {
 
 /** A session as one row states it. */
 interface Period extends Stay {
-  /** When a node whose departure was not seen was last seen. Infinite if the row does not say. */
+  /**
+   * The last time at which the node was seen. It differs from `to` if the departure was not
+   * observed. Infinite if the row does not say.
+   */
   readonly seenUntil: number
   /** The lab's crawler has lost sight of the node. */
   readonly isLost: boolean
@@ -234,8 +240,9 @@ function stateIn(cell: string): string {
 }
 
 /**
- * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole
- * network. So a lost session continues with the node's next one, if that was found running.
+ * Bridges the pauses of the lab's crawler. A series of crawls marks all sessions as lost when the
+ * crawler pauses, although the nodes have not left. So a lost session is joined with the node's
+ * next session, if the crawler found that one already running.
  */
 function withoutPauses(periods: readonly Period[]): readonly Period[] {
   if (!periods.some(({ isLost }) => isLost)) return periods

@@ -1,6 +1,7 @@
 // Carries requests between the nodes of the overlay simulation: their delays, losses, timeouts and
 // bytes. When a request is answered, both ends learn of each other, and may add each other to their
-// routing tables. The sender of a datagram of Halley stays unknown.
+// routing tables. The exception is Halley's lookup of a key (`overlay.halley`), which uses
+// datagrams: its receiver does not learn of the sender.
 import { Peer } from '../protocols/peer.ts'
 import type { Host } from './host.ts'
 import { brief } from './ids.ts'
@@ -22,8 +23,8 @@ export abstract class Request implements Event {
   /** Whether it belongs to Halley's lookup of a key, which needs no connection. */
   declare isDatagram: boolean
 
-  // The fields are assigned here, because V8 defines the fields of a class with several subclasses
-  // slowly.
+  // The fields are only declared above, and assigned here. V8 is slow to define the fields of a
+  // class that has several subclasses.
   constructor(world: World, from: Host, id: number) {
     this.world = world
     this.from = from
@@ -41,7 +42,11 @@ export abstract class Request implements Event {
   /** The request has timed out. This is called even if the sender has left. */
   protected abstract onTimeout(): void
 
-  /** @param isOneWay whether it takes effect when it arrives, not when the reply is back */
+  /**
+   * Sends the request. Its outcome is decided at once, and `fire` is scheduled for the answer or
+   * the timeout.
+   * @param isOneWay whether it takes effect when it arrives, not when the reply is back
+   */
   send(isOneWay: boolean, lookup: Parameters<Peer['delay']>[1]): void {
     const { world, from, to, sentAt } = this
     const { loss, latency, messages, overlay } = world.settings

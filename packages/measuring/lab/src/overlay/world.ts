@@ -35,13 +35,13 @@ export class World {
   readonly recorder: Recorder
   readonly geometry: Geometry
   /**
-   * A stream for each purpose, so that variants with the same seed have the same nodes, churn and
-   * keys.
+   * One stream of random numbers for each purpose, so that variants with the same seed have the
+   * same nodes, churn and keys.
    */
   readonly random: Readonly<Record<(typeof STREAMS)[number], Prng>>
   readonly latency: Latency
   readonly estimates: Estimates | undefined
-  /** By number. */
+  /** All hosts that were ever created, by their numbers. */
   readonly hosts: Host[] = []
   readonly online: Host[] = []
   /** The nodes that are responsible for keys. */

@@ -1,10 +1,6 @@
-// Chord. A node knows its predecessor, the nodes after it (successors), and the first node after
-// the start of each finger interval. A lookup goes to the last known node before the key, and ends
-// at a node whose successor owns the key. Hops are counted to this node, as in Chord's paper.
-//
-// `Peer` (peer.ts) runs the lookups. A finished one has `hops` of -1 if it has reached no
-// responsible node, and its `nearest` is the key's true predecessor when it began. A node
-// `isListed` unless NAT keeps it out of the tables of others.
+// `Peer` (peer.ts) describes the methods that are overridden here. In a finished lookup, `hops` is
+// -1 if it has reached no responsible node, and `nearest` is the node that truly preceded the key
+// when the lookup began. A node `isListed` unless NAT keeps it out of the tables of others.
 import { memoize } from '@halley/basics'
 import type { Ids } from '../overlay/ids.ts'
 import { BITS, clockwise, SPACE, type Space } from '../overlay/space.ts'
@@ -216,7 +212,10 @@ export class Chord extends Peer {
     this.handOver(() => successors.slice(0, this.settings.overlay.replicas))
   }
 
-  /** The successors of a node, which stand for the list that it would have sent in its answer. */
+  /**
+   * The successors of a node. They are read directly, in place of the list that the node would have
+   * sent in its answer.
+   */
   #successorsOf(id: number): readonly number[] {
     return this.network.peer(id)?.successors ?? []
   }

@@ -13,8 +13,8 @@ export interface Compiled {
 }
 
 /**
- * The files of the experiment that this thread runs, as they were at its start. They may be edited
- * meanwhile.
+ * The compiled protocols of the experiment that this thread runs, by path. They are compiled once
+ * at its start, because the user may edit the files while it runs.
  */
 let pinned: ReadonlyMap<string, Compiled> = new Map()
 
@@ -67,7 +67,8 @@ function build(
       tsconfigRaw: {},
       logLevel: 'silent'
     })
-    // The compiler reads the imports in its own process. Its output is not yet text in this one.
+    // esbuild reads the imports in its own process, so their sizes are checked afterwards. That is
+    // early enough: its output has not yet been decoded as text in this process.
     for (const [file, { bytes }] of Object.entries(built.metafile.inputs))
       if (bytes > FILE_BYTES) throw new FileTooLarge(file, FILE_BYTES)
     return built

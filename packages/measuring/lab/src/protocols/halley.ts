@@ -1,8 +1,10 @@
 // Kademlia with the lookup that Halley's nodes run (membership/src/overlay/lookup.ts), for the
 // setting `overlay.halley`. A node fills its first table only when it needs it, so a million nodes
 // fit in memory.
-// That lookup (`core`) decides whom to ask, and is told who has answered, is late or has failed.
-// Against liars it also probes beyond the k nearest nodes.
+//
+// Halley's lookup, called `core` here, decides whom to ask. This file sends the requests, and tells
+// the core which nodes have answered, are late or have failed. To detect lying nodes, the core also
+// probes beyond the k nearest.
 import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths, Wariness } from '@halley/membership'
 import type { Ids } from '../overlay/ids.ts'
 import { Kademlia } from './kademlia.ts'
@@ -13,7 +15,7 @@ export class Halley extends Kademlia {
   #all: Ids | undefined
   /** Halley's record of whether recent lookups have met lying nodes. */
   readonly #wariness = new Wariness()
-  /** Whether the node began with a table, and has yet to make the lookup of its join. */
+  /** Whether the node is one of the initial ones, and `#makeUpJoin` has yet to run for it. */
   #lacksJoin = false
 
   get isFilled(): boolean {

@@ -116,7 +116,10 @@ export class Kademlia extends Peer {
     return siblings === 0 ? [] : all.nearest(this.id, siblings + 1)
   }
 
-  /** Whether so few contacts are nearer to the node that this one is kept even in a full bucket. */
+  /**
+   * Whether a node is among the `overlay.siblings` nearest contacts, and so is kept even in a full
+   * bucket.
+   */
   isSibling(id: number): boolean {
     const { siblings } = this.#overlay
     if (siblings === 0) return false
@@ -216,7 +219,10 @@ export class Kademlia extends Peer {
     this.contacts.delete(id)
   }
 
-  /** Adds a node if there is room. Returns false if only its full bucket is in the way. */
+  /**
+   * Adds a node to the table if there is room. Returns false only if the node is refused because
+   * its bucket is full, so that the caller may evict a contact.
+   */
   #offer(id: number): boolean {
     const table = this.#table
     if (id === this.id) return true

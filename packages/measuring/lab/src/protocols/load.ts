@@ -1,10 +1,7 @@
-// Finds the protocol that an experiment names: a built-in one, or the default export of a user's
-// file.
-//
 // The file and its imports are compiled into one function, which is called again for each run. So
 // no run sees the variables of another, and `halley-dht/lab` is always the running lab, wherever
-// the file lies. The function's arguments shadow the globals that would make a run irreproducible.
-// That catches mistakes; it is no sandbox.
+// the file is. The function's arguments shadow the globals that would make a run irreproducible.
+// That catches mistakes; it is not a sandbox.
 import { createRequire, SourceMap } from 'node:module'
 import { basename } from 'node:path'
 import { compileFunction, createContext, Script } from 'node:vm'
@@ -85,8 +82,8 @@ export function idleRules(protocol: typeof Peer, used: ReadonlySet<string>): str
 }
 
 /**
- * Node.js can give only a script a time limit, so the protocol is called from this one. The limit
- * applies to all that the script calls.
+ * Node.js can put a time limit only on a script, so the protocol is called from this script. The
+ * limit applies to everything that the script calls.
  */
 const CALL = new Script('work()')
 
@@ -246,7 +243,8 @@ const SHADOWED_GLOBALS: Record<string, unknown> = {
 
 function requireFor(path: string, parameters: unknown) {
   const fallback = createRequire(path)
-  // A name that is missing would otherwise be undefined, and fail far from its cause.
+  // Reading an export that does not exist throws. It would otherwise be undefined, and fail far
+  // from its cause.
   const missing = new Proxy(api, {
     get: (_, name) => {
       throw new TypeError(

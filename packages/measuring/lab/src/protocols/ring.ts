@@ -4,6 +4,7 @@
 import type { IdSet, Ids } from '../overlay/ids.ts'
 import { type Lookup, type Network, Peer } from './peer.ts'
 
+/** The list of nodes that all nodes of one network share. */
 interface Membership {
   readonly known: IdSet
   isFilled: boolean

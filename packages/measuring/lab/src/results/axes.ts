@@ -1,7 +1,7 @@
 // The axes of a plot (plot.ts): their ranges, ticks and tick labels.
 
 export interface Axis {
-  /** With the unit. */
+  /** The axis's title, with the unit. */
   readonly label: string
   readonly scale?: 'linear' | 'log'
   /** The category names for the values 0, 1, 2 and so on. */
@@ -11,8 +11,8 @@ export interface Axis {
   /** Whether the axis has only integers. */
   readonly isWhole?: boolean
   /**
-   * Another unit for the x axis of the picture, and what to multiply the values with. The plot's
-   * CSV keeps the unit of `label`.
+   * Draws the x axis in another unit: its label, and the factor for the values. The plot's CSV
+   * keeps the unit of `label`.
    */
   readonly drawnAs?: { readonly label: string; readonly factor: number } | undefined
 }
@@ -34,7 +34,8 @@ export function scaleOf(axis: Axis, values: readonly number[]): Scale {
       shareOf: (value) => (value + 0.5) / names.length
     }
   const [from, to] = rangeOf(axis, values)
-  // An interval may reach down to zero, and then ends at the axis.
+  // A confidence interval may reach down to zero, which a logarithmic axis lacks. It then ends at
+  // the start of the axis.
   const scaled =
     scale === 'log' ? (value: number) => Math.log(Math.max(from, value)) : (value: number) => value
   const all =
@@ -65,7 +66,7 @@ function rangeOf({ scale, from, to, isWhole }: Axis, values: readonly number[]):
 }
 
 function stepOf(from: number, to: number, isWhole = false): number {
-  // Slightly less, so that six whole steps stay six.
+  // The factor 0.999 keeps a range of exactly six round steps from getting the next larger step.
   const rough = ((to - from) / MAX_STEPS) * 0.999
   const power = 10 ** Math.floor(Math.log10(rough))
   const step = ([1, 2, 5].find((digit) => digit * power >= rough) ?? 10) * power

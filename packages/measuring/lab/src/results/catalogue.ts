@@ -26,10 +26,7 @@ export interface Listed {
   }[]
 }
 
-/**
- * Lookups that one core simulates in a second: about the mean over the experiments that are
- * bundled.
- */
+/** Lookups that one core simulates in a second, roughly averaged over the bundled experiments. */
 const LOOKUPS_PER_SECOND = 5_000
 
 /** The bundled experiments, sorted by name. */

@@ -1,5 +1,6 @@
-// The files that an experiment names, such as latency matrices and programs. A result folder has
-// copies of them in `data`, and its experiment.yaml finds those, so that it runs again anywhere.
+// Handles the files that an experiment names, such as latency matrices and programs. A result
+// folder (folder.ts) has copies of them in `data`, and its experiment.yaml refers to the copies, so
+// that the experiment can be run again anywhere.
 
 import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises'
 import { basename, isAbsolute, join, resolve } from 'node:path'
@@ -88,7 +89,7 @@ export async function removeOldData(
   names: readonly string[],
   data: Data
 ): Promise<void> {
-  // The names are from a manifest that somebody else may have written.
+  // Only the base names are used, because somebody else may have written the manifest.
   const paths = names.map((name) => resolve(folder, FOLDER, basename(name)))
   for (const path of paths) if (!data.has(path)) await rm(path, { force: true })
   await rmdir(join(folder, FOLDER)).catch((error: NodeJS.ErrnoException) => {
@@ -97,8 +98,9 @@ export async function removeOldData(
 }
 
 /**
- * The text of an experiment for its result folder. The section `files` leads to the copies, and the
- * title no longer depends on the file's name. The paths in the settings stay as they are, because
+ * The experiment's text as it is saved in the result folder, where it must run without the original
+ * files. The section `files` is set to point to the copies, and a title is added, because the
+ * default title depends on the file's name. The paths in the settings stay as they are, because
  * variants are named after them.
  */
 export function standalone(

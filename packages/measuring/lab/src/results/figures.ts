@@ -1,6 +1,7 @@
-// Makes the plots that an experiment names, or else those usual in DHT papers, skipping any that
-// would show nothing. A variant is one configuration of the experiment, and a swept field is a
-// setting that the variants vary. plot.ts draws the plots.
+// Chooses the plots of an experiment, and computes their data: those that its file lists, or else
+// those usual in DHT papers. A plot that would show nothing is skipped. A variant is one
+// configuration of the experiment, and a swept field is a setting that the variants vary. plot.ts
+// draws the plots.
 import type { Expectation } from '../experiment/expectations.ts'
 import {
   isColumn,
@@ -103,8 +104,9 @@ function draftOf(
 }
 
 /**
- * The swept fields that have numbers, or groups of values. Words, such as protocols, name what is
- * compared.
+ * The swept fields that count as tuning parameters in a trade-off plot (trade-offs.ts): those whose
+ * values are numbers, or groups of values. A field whose values are words, such as the protocol,
+ * names the systems that are compared instead.
  */
 function tunedFields(variants: readonly Variant[]): string[] {
   const values = variants.flatMap(({ swept }) => Object.entries(swept))
@@ -114,8 +116,9 @@ function tunedFields(variants: readonly Variant[]): string[] {
   return [...new Set(tuned.map(([path]) => path))]
 }
 
+/** The axis with the label and the scale that the experiment's plot asks for. */
 function changed(axis: Axis, label: string | undefined, scale = axis.scale): Axis {
-  // The experiment's own label may name the unit, so the picture has to keep that of the data.
+  // The experiment's own label may name a unit, so the axis must keep the unit of the data.
   const labelled = label === undefined ? axis : { ...axis, label, drawnAs: undefined }
   return { ...labelled, ...(scale && axis.names === undefined && { scale }) }
 }
@@ -135,8 +138,8 @@ function divided(figure: Figure): Figure[] {
 }
 
 /**
- * Plots a metric against a swept field: by default the numeric one with the most values. Without
- * one, each variant has a row.
+ * Plots a metric against a swept field: by default the numeric field with the most values. If there
+ * is no such field, the x axis lists the variants.
  */
 function againstSweep(
   variants: readonly Labelled[],
@@ -278,8 +281,8 @@ function scaleFor(values: readonly number[]): 'linear' | 'log' {
 }
 
 /**
- * One series for each variant. One without points, whose lookups have all failed for example, stays
- * in the legend.
+ * One series for each variant. A variant without points, for example because all its lookups have
+ * failed, stays in the legend.
  */
 function seriesOf(
   variants: readonly Labelled[],

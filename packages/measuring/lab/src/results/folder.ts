@@ -78,7 +78,7 @@ export interface RunOptions {
 
 const { version } = about
 
-/** Changes with the content of `runs`, so that those of an earlier format are not extended. */
+/** Increases when the format of the files in `runs` changes, so that older runs are not reused. */
 const RUN_FORMAT = 4
 
 /** Larger tables of rows are compressed. Spreadsheets and editors have trouble with them anyway. */
@@ -110,6 +110,7 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
   }
 }
 
+/** Executes the missing runs, and writes the results. */
 async function complete(
   experiment: Experiment,
   options: RunOptions,
@@ -222,7 +223,10 @@ async function writing<T>(folder: string, work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** A marker file in `runs`. A folder without it might not be ours, so nothing in it is replaced. */
+/**
+ * A marker file in `runs`. A folder without it might not be the lab's, so nothing in it is
+ * replaced.
+ */
 const MARK = 'README.txt'
 const MARK_TEXT = `The runs of an experiment. With them, "halley lab run" resumes after an interruption, and extends the results.\n`
 

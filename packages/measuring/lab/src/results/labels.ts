@@ -1,9 +1,9 @@
-// The words in plots: what a paper calls the metrics, fields and variants of an experiment. A name
-// that is not listed is shown as it is.
+// The labels in plots: what a paper would call the metrics, fields and variants of an experiment. A
+// name that is not listed here is split into its words.
 import type { Labels } from '../experiment/plots.ts'
 import { parts, percentileOf } from './metrics.ts'
 
-/** Metrics that take no statistic. */
+/** The labels of the metrics that have no statistic, such as `.mean`, in their names. */
 const WHOLE: Readonly<Record<string, string>> = {
   success: 'successful lookups',
   failed: 'failed lookups',
@@ -142,8 +142,8 @@ export function variantLabels(
         : { words: [all[own.length + at] ?? ''], text: valueLabel(path, value, labels) }
     )
   ]
-  // A label replaces all parts that have its words. One for several words, such as
-  // `recursive alpha=3`, precedes those for each of them.
+  // A label replaces all parts that have one of its words. A label for several words, such as
+  // `recursive alpha=3`, takes precedence over the labels for single words.
   for (const [key, text] of [...labels].sort(([one], [other]) => other.length - one.length)) {
     const wanted = key.split(/\s+/)
     const [first, ...others] = found.filter(({ words }) =>
@@ -158,7 +158,7 @@ export function variantLabels(
 }
 
 function valueLabel(path: string, value: string, labels: Labels): string {
-  // The values of a group are named already.
+  // The value of a swept group, such as `n=3,r=2`, already names its fields.
   if (value.includes('=')) return value.replaceAll('=', ' = ').replaceAll(',', ', ')
   return `${labels.get(path) ?? FIELDS[path]?.at(-1) ?? words(path)} = ${value}`
 }
@@ -170,7 +170,10 @@ export function axisLabel(text: string, unit: string): string {
   return withUnit(capital, unit)
 }
 
-/** The experiment's label keeps its spelling. The lab adds the unit, because it chooses it. */
+/**
+ * The label that the experiment gives to a name, if any, in its own spelling. The unit is added,
+ * because the lab chooses it.
+ */
 function ownLabel(name: string, unit: string, labels: Labels): string | undefined {
   const text = labels.get(name)
   return text && withUnit(text, unit)

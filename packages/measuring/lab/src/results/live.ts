@@ -1,5 +1,5 @@
-// Protects what a result folder has of a live network, which cannot be measured again.
-// ../objects/journal.ts saves the observations.
+// Protects the results of a live network, which cannot be measured again, against being
+// overwritten. folder.ts calls it. ../objects/journal.ts saves the observations themselves.
 import { existsSync } from 'node:fs'
 import { cp, mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,8 +9,8 @@ import { MANIFEST, RESULT_FILES } from './manifest.ts'
 import type { Finished } from './runs.ts'
 
 /**
- * Two commands in one folder would both continue the same run. The claim ends with the process at
- * the latest.
+ * Locks the folder, because two commands in it would both continue the same run. The lock ends with
+ * the process at the latest.
  * @returns a function that releases the folder
  */
 export async function claim(folder: string): Promise<() => Promise<void>> {
@@ -44,7 +44,9 @@ export async function setAside(folder: string, interrupted: string): Promise<str
   return `The results of the command that was interrupted at ${interrupted} have moved to ${aside}.`
 }
 
-/** Says which runs on real nodes this command has only found in the folder. */
+/**
+ * A note for the user if some runs on real nodes were found in the folder, and not measured now.
+ */
 export function earlierRuns(found: readonly Finished[], runs: number): string[] {
   const [first] = found.map(({ began }) => began).sort()
   if (first === undefined) return []

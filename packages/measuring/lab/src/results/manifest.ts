@@ -12,6 +12,7 @@ import type { Warning } from './warnings.ts'
 
 /** The hashes are SHA-256 of the uncompressed text. */
 export interface Manifest {
+  /** The version of Halley that has written the results. */
   readonly halley: string
   readonly on: Study['on']
   /**
@@ -21,11 +22,14 @@ export interface Manifest {
   readonly interrupted?: string
   readonly title: string
   readonly source?: string
+  /** The hash of experiment.yaml. */
   readonly experiment: string
+  /** The hashes of the copied data files, by their names in the folder. */
   readonly data: Readonly<Record<string, string>>
   readonly variants: readonly ManifestVariant[]
   /** Why results cannot be trusted. */
   readonly warnings: readonly Warning[]
+  /** The hashes of the result files, by their names. */
   readonly results: Readonly<Record<string, string>>
   /** Files whose content depends on the machine and the time. */
   readonly notCompared: readonly string[]
@@ -57,7 +61,7 @@ export const RESULT_FILES = [
 /** The subfolder with the data for resuming an experiment. */
 export const RUNS = 'runs'
 
-/** It has the settings of each variant, and of each of its phases. */
+/** The largest manifest that is read. It has the settings of each variant, and of each phase. */
 const MANIFEST_BYTES = 256 * 1024 * 1024
 
 /** @throws LabError RESULTS_INVALID */

@@ -19,8 +19,8 @@ interface Quantity<Row> {
   readonly unit: 'ms' | 'bytes' | 'bytes/s' | '/s' | '%' | ''
   readonly text: string
   /**
-   * Undefined if the row does not count. Without this function, the quantity is the row's column of
-   * the same name.
+   * A row's value or values, or undefined if the row does not count. Without this function, the
+   * quantity is the row's column of the same name.
    */
   of?(row: Row): Values
 }
@@ -237,6 +237,10 @@ export function percentileOf(name: string): number | undefined {
   return /^p\d/.test(statistic) ? Number(statistic.slice(1)) : undefined
 }
 
+/**
+ * Splits a metric's name. `put.latency.p99` has the kind `put`, the quantity `latency` and the
+ * statistic `p99`. `bare` is the name without its kind.
+ */
 export function parts(name: string) {
   const kind = KINDS.find((one) => name.startsWith(`${one}.`))
   const bare = kind === undefined ? name : name.slice(kind.length + 1)
@@ -256,7 +260,7 @@ export function shown(name: string, value: number, within = 0): string {
 }
 
 /**
- * Formats a difference, with its sign. That of two shares is in percentage points:
+ * Formats a difference, with its sign. The difference of two shares is in percentage points:
  * `+2.1 ± 3.4 points`.
  */
 export function shownDifference(name: string, { mean, within = 0 }: Estimate): string {
@@ -276,7 +280,8 @@ function formatted(
   [least, most]: Interval
 ): string {
   const [figure, error] = [value * factor, within * factor]
-  // The interval determines the significant digits. 99.998 % must not be rounded to 100 %.
+  // The confidence interval determines the significant digits. `usual` is the number of decimals
+  // without one. A share near 100 % gets three, so that 99.998 % is not rounded to 100 %.
   const usual =
     factor === 100
       ? value > 0.999
@@ -294,7 +299,8 @@ function formatted(
     one.toLocaleString('en-US', { maximumFractionDigits })
   const withUnit = (figures: string) => `${figures} ${unit}`.trimEnd()
   if (error === 0) return withUnit(text(figure))
-  // Readers add the rounded figures, so those have to stay within the bounds.
+  // The form `a ± b` is used only if the rounded figures, added or subtracted, stay within the
+  // bounds of the metric. Otherwise the interval is given by its ends.
   const rounded = (one: number) => Number(text(one).replaceAll(',', ''))
   const [from, to] = [least * factor, most * factor]
   const [middle, margin] = [rounded(figure), rounded(error)]
@@ -306,7 +312,7 @@ function formatted(
 
 /**
  * The decimal places that show two significant digits, so that a small figure is not printed as 0.
- * Beyond 12 are only rounding errors.
+ * Places beyond the 12th would show only rounding errors.
  */
 function decimalsOf(size: number): number {
   return Math.min(12, Math.max(0, 1 - Math.floor(Math.log10(size))))
@@ -315,8 +321,8 @@ function decimalsOf(size: number): number {
 type Interval = [low: number, high: number]
 
 /**
- * The values that a metric can have. Only a user's own metrics can be negative, and no share of a
- * whole exceeds 100 %.
+ * The range of the values that a metric can have. Only a user's own metrics can be negative, and no
+ * share of a whole exceeds 100 %.
  */
 export function boundsOf(metric: string, mean: number): Interval {
   const { quantity, statistic } = parts(metric)
@@ -342,7 +348,9 @@ function readable(name: string, value: number): { readonly unit: string; readonl
   return { unit, factor: 1 }
 }
 
-/** The unit as in tables, but with seconds for long latencies. */
+/**
+ * The unit and its factor for a plot. They are those of the tables, but long latencies get seconds.
+ */
 export function unitFor(
   metric: string,
   largest: number

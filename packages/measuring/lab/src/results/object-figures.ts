@@ -16,11 +16,14 @@ type Draft = Omit<Figure, 'name' | 'title'>
 
 /** A CDF has at most this many steps. */
 const STEPS = 400
-/** More different numbers on an x axis are grouped into this many intervals. */
+/**
+ * If an x axis would have more distinct numbers than this, they are grouped into this many
+ * intervals.
+ */
 const INTERVALS = 30
 /**
- * The most frequent texts of a column that get a place on an axis, and the most columns that are
- * plotted unasked.
+ * The most texts of a column that get their own place on an axis, and also the most columns that
+ * are plotted by default.
  */
 const MAX_NAMES = 12
 const NAME_LENGTH = 20
@@ -53,7 +56,8 @@ export function columnFigure(
         ? distribution(variants, labels, of, expect)
         : shares(variants, labels, of)
   if (draft.series.every(({ points }) => points.length === 0)) return undefined
-  // The object has chosen the column's name, which must not lead out of the folder.
+  // The file name is sanitised, because the object has chosen the column's name, which must not
+  // lead out of the folder.
   const name = (x === undefined ? of : `${of}-by-${x}`).replace(/[^\p{L}\d._-]/gu, '_').slice(0, 60)
   return { ...draft, name, title: fieldLabel(of, '', labels) }
 }
@@ -179,7 +183,7 @@ function namedAxis(cells: readonly Cell[], label: string): Placed {
     ([, one], [, other]) => other.length - one.length
   )
   const places = new Map(byCount.slice(0, MAX_NAMES).map(([text], at) => [text, at]))
-  // Node ids differ at their ends.
+  // A long text keeps its start and its end, because node ids differ only at their ends.
   const names = [...places.keys()].map((text) =>
     (text.length > NAME_LENGTH
       ? `${text.slice(0, NAME_LENGTH / 2)}…${text.slice(-NAME_LENGTH / 2)}`

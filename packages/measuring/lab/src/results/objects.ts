@@ -1,5 +1,5 @@
-// Turns what objects have measured (../objects/collector.ts) into metrics, warnings and tables.
-// object-figures.ts plots it.
+// Turns the rows that measuring objects have returned (../objects/collector.ts) into metrics,
+// warnings and tables. object-figures.ts plots them.
 import type { Cell, FailureRow, ObjectResults, ObjectRow } from '../rows.ts'
 import { type Digest, parts, percentileOf, statisticOf } from './metrics.ts'
 import { sum } from './statistics.ts'
@@ -20,7 +20,7 @@ export function columnNames(variants: readonly Variant[]): string[] {
   return [...new Set(variants.flatMap(rowsOf).flatMap(({ cells }) => Object.keys(cells)))]
 }
 
-/** @param column `rows.NAME` */
+/** A row's value in a column, or null. @param column `rows.NAME` */
 export function cellAt(row: ObjectRow, column: string): Cell {
   const name = column.slice('rows.'.length)
   if (Object.hasOwn(row.cells, name)) return row.cells[name] ?? null

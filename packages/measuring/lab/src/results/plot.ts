@@ -27,13 +27,16 @@ export interface Point {
   /** No line leads to it from the point before. */
   readonly isAfterGap?: boolean
   /**
-   * In a plot of two metrics: the confidence interval of `x`, the variant, and how good its
-   * trade-off is.
+   * In a plot of two metrics (trade-offs.ts): the confidence interval of `x`, the variant, and how
+   * good its trade-off is.
    */
   readonly xInterval?: { readonly low: number; readonly high: number } | undefined
   readonly variant?: string
   readonly rank?: 'best of all' | 'best of its series' | 'beaten' | 'fails more'
-  /** There also: one of the figure's `settings`, and the share of the lookups that succeeded. */
+  /**
+   * Also in such a plot: one of the figure's `settings`, and the share of the lookups that
+   * succeeded.
+   */
   readonly setting?: string
   readonly success?: number | undefined
 }
@@ -50,14 +53,16 @@ export interface Figure {
   readonly title: string
   /** The caption. */
   readonly note: string
-  /** `points` has a row for each name of `x`, which therefore runs downwards. */
+  /**
+   * In the kind `points`, the axes are swapped: each name of `x` gets a row, from top to bottom.
+   */
   readonly kind: 'lines' | 'marked lines' | 'points' | 'bars'
   readonly x: Axis
   readonly y: Axis
   readonly series: readonly Series[]
   /**
-   * What distinguishes the points of a series. Each has a number, and a key below the plot explains
-   * it.
+   * In a plot of two metrics: the settings that distinguish the points of a series. Each gets a
+   * number, which a key below the plot explains.
    */
   readonly settings?: readonly string[]
 }
@@ -68,7 +73,7 @@ const DIAMOND = 'm0-4.6l4.6 4.6-4.6 4.6-4.6-4.6z'
 const RING = 'm-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0'
 /** Replaces the marker of a variant that fails more than the others. */
 const CROSS = 'm-2-2l4 4m0-4l-4 4'
-/** With more settings, only the best trade-offs have numbers. The CSV names all. */
+/** With more settings than this, only the best trade-offs are numbered. The CSV names all. */
 const MAX_SETTINGS = 16
 const TAG_FONT = 6
 
@@ -77,7 +82,7 @@ const WIDTH = 240
 const HEIGHT = 120
 /** For more series than this, the plot is a third higher. */
 const FEW = 6
-/** The room for a sign in the legend. */
+/** The width of a sample line or marker in the legend. */
 const SIGN = 20
 const FONT = 8
 const LINE = 10
@@ -85,7 +90,7 @@ const LINE = 10
 const ROW = 15
 /** Keeps markers off the axes. */
 const INSET = 7
-/** Longer names wrap. */
+/** A tick label that is wider than this wraps. */
 const MAX_NAME = 100
 
 type Place = readonly [across: number, down: number]
@@ -118,7 +123,7 @@ export function draw(given: Figure): string {
   const { styles, groups } = stylesOf(series)
   const styleOf = (rank: number) => styles[rank] as Style
   const legendBox = legend(series, groups, kind)
-  // Long names must not make the legend the larger part.
+  // The plot grows with its legend, so that long names do not make the legend the larger part.
   const tall = Math.max(series.length > FEW ? (HEIGHT * 4) / 3 : HEIGHT, 2 * legendBox.height)
   const names = vertical.ticks.map(({ label }) => wrapped(label, MAX_NAME))
   const sideLabel = isRows ? [] : wrapped(y.label, tall + 20)
@@ -213,11 +218,14 @@ export function dataOf({ x, y, series }: Figure): string {
   return tableOf([['series', 'kind', x.label, y.label, 'low', 'high', ...more], ...rows])
 }
 
+/** Whether a point is left out of its series' line, because it is not a best trade-off. */
 function isOffLine({ rank }: Point): boolean {
   return rank === 'beaten' || rank === 'fails more'
 }
 
-/** The intervals of the other trade-offs would hide the best ones. */
+/**
+ * Removes the intervals of the points that are not best trade-offs. They would hide the best ones.
+ */
 function withoutClutter(point: Point): Point {
   const { low: _low, high: _high, xInterval: _xInterval, ...bare } = point
   return isOffLine(point) ? bare : point
@@ -443,7 +451,7 @@ function footer(label: string, middle: number, down: number): SvgElement[] {
   return lines([label], [Math.min(middle, WIDTH - widthOf(label) / 2), down], 'middle')
 }
 
-/** An upper estimate for Helvetica and its substitutes. */
+/** The width of a text in points: an upper estimate for Helvetica and its substitutes. */
 function widthOf(words: string): number {
   const [narrow, wide] = [/[ ,.:()ijlft/-]/g, /[mwA-Z%=]/g].map(
     (letters) => words.match(letters)?.length ?? 0

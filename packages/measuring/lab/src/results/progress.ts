@@ -6,7 +6,7 @@ import type { Settings } from '../experiment/settings.ts'
 import type { Finished, Task } from './runs.ts'
 import { sum } from './statistics.ts'
 
-/** Before this, the time per request is not known well enough. */
+/** No remaining time is estimated before this, because the speed is not yet known well enough. */
 const FIRST_MS = 2_000
 
 export class Progress {
@@ -16,6 +16,7 @@ export class Progress {
   readonly #shares = new Map<Task, number>()
   readonly #began = steadyMs()
   readonly #all: number
+  /** The work that earlier commands had done. It does not count for the speed. */
   readonly #before: number
 
   /** @param finished the runs that have finished; `finish` adds to it */

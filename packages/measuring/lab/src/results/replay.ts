@@ -16,6 +16,7 @@ export interface TracedLookup extends Pick<LookupRow, 'key' | 'at' | 'ms' | 'ok'
   readonly steps: readonly StepRow[]
 }
 
+/** What the report animates of one run. */
 export interface Scene {
   /** Positions of some nodes. */
   readonly nodes: readonly string[]

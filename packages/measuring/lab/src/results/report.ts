@@ -165,7 +165,8 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
 }
 
 /**
- * With one variant, shows a lookup of each kind. With several, shows ordinary and failed lookups.
+ * The animations of lookups (replay.ts). A single variant shows an ordinary, a slow and a failed
+ * lookup. Several variants show only the ordinary and the failed one.
  */
 function replays(variants: readonly Variant[]): string {
   const shown = variants.slice(0, MAX_REPLAYED).flatMap(({ name, settings, results }) => {

@@ -112,7 +112,7 @@ export async function execute(
   }
   try {
     await runner(settings, seed, recorder, signal)
-    // A run that has reported its objects is over.
+    // A run that has reported its objects is complete, even if it was stopped.
     if (objects === undefined) signal.throwIfAborted()
     lookups.flush()
     nodes.flush()
@@ -135,6 +135,7 @@ export async function execute(
   }
   renameSync(partial(`${id}.lookups`), rowsFile(task, 'lookups'))
   renameSync(partial(`${id}.nodes`), rowsFile(task, 'nodes'))
+  // An interrupted run gets no ID.json, so that the next command does not count it as finished.
   if (objects?.isPartial) return finished
   writeFileSync(partial(id), JSON.stringify(finished), { flush: true })
   renameSync(partial(id), join(folder, `${id}.json`))

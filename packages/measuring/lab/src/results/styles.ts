@@ -1,6 +1,6 @@
-// How the series of a plot (plot.ts) differ, and what its legend has to say. They differ in
-// lightness, dashes and markers, so they can be told apart in grey print. Many series get styles
-// that follow their names, which keeps the legend short:
+// Chooses the colours, dashes and markers of the series in a plot (plot.ts), and the entries of its
+// legend. The series differ in lightness and pattern, so they can be told apart in grey print. If
+// there are many, their styles follow the structure of their names, which keeps the legend short:
 //
 //   a grid, such as 3 variants × 4 values     colours for one of the two, dashes and markers for
 //                                             the other: 7 entries instead of 12
@@ -47,7 +47,7 @@ const SHAPES = [
   'm-.8-2.4h1.6v1.6h1.6v1.6h-1.6v1.6h-1.6v-1.6h-1.6v-1.6h1.6z',
   'm-2.3-2.3h4.6l-4.6 4.6h4.6z'
 ]
-/** Colours and patterns that repeat after 4 and 5 series give 20 different pairs. */
+/** The number of patterns that are used in turn. With 4 colours, that gives 20 different pairs. */
 const CYCLE = 5
 
 export function stylesOf(series: readonly Named[]): Styled {

@@ -37,9 +37,10 @@ export interface Variant {
   readonly results: readonly Result[]
 }
 
+/** An experiment with all its results: what reports, plots and warnings are made from. */
 export interface Study {
   readonly experiment: Experiment
-  /** A crawl has `network` too. */
+  /** Where the runs took place. A crawl has `network` too. */
   readonly on: Place
   readonly version: string
   /** A line for each data file, which says what the runs have taken from it. */
@@ -49,7 +50,7 @@ export interface Study {
    * until then.
    */
   readonly interrupted?: string
-  /** What the results owe to earlier commands, and what they lack. */
+  /** Notes on results that come from earlier commands, and on runs that are missing. */
   readonly caveats?: readonly string[]
   readonly variants: readonly Variant[]
 }
@@ -108,7 +109,10 @@ export function differenceOf(
   )
 }
 
-/** The experiment's own metrics come first. More columns would not fit on paper. */
+/**
+ * The metrics that the tables show, those of the experiment first. There are at most eight, because
+ * more would not fit on paper.
+ */
 export function columnsOf({ experiment, variants }: Study): string[] {
   const present = metricsOf(variants.flatMap(({ results }) => results))
   const wanted = [
@@ -228,8 +232,9 @@ export function tableOf(rows: readonly (readonly (string | number | undefined)[]
 }
 
 /**
- * Where a formula could begin. In many countries a spreadsheet splits at semicolons. It then
- * ignores our quotes, and so finds the start of a cell in the middle of ours.
+ * Matches the places where a spreadsheet could see the start of a formula. That is not only the
+ * start of a cell: in many countries a spreadsheet splits at semicolons, ignores the quotes around
+ * the cell, and so starts a new cell in the middle of it.
  */
 const FORMULA_START = /(?<=^|[;\t\r\n])(?=[^\S\t\r\n]*"*[=+\-@＝＋－＠])|^(?=[\t\r])/g
 const NEGATIVE_NUMBER = /^-\d+(\.\d+)?(e[+-]?\d+)?$/

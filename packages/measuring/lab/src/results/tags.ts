@@ -22,7 +22,7 @@ export function placeTags(
   fontSize: number
 ): Tag[] {
   const taken = [...markers]
-  // Any side that is clear counts the same, so most tags are on the first.
+  // The room is capped, so all sides that are clear count the same, and the first of them wins.
   const roomAt = ([x, y]: Place) =>
     taken.reduce(
       (least, [across, down]) => Math.min(least, Math.hypot(across - x, down - y)),

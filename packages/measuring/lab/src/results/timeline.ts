@@ -1,4 +1,4 @@
-// The course of a run over time: the means of its lookups in equal parts of each measured phase.
+// The course of a run over time: the means of its lookups in 30 equal parts of each measured phase.
 // Plots show it, and warnings.ts looks for drift in it.
 import type { Phase } from '../experiment/settings.ts'
 import type { LookupRow } from '../rows.ts'

@@ -1,7 +1,7 @@
 // Plots one metric against another, with a point for each variant. A point is a best trade-off if
-// no other is at least as good in both metrics, and better in one: the Pareto front. Giving up is
-// fast and cheap, so a variant whose lookups fail more often than those of the others does not
-// compete.
+// no other is at least as good in both metrics, and better in one: the Pareto front. A variant
+// whose lookups fail more often than those of the others does not compete, because a lookup that
+// gives up is fast and cheap.
 import type { Labels } from '../experiment/plots.ts'
 import type { Axis } from './axes.ts'
 import { metricLabel, variantLabels } from './labels.ts'
@@ -9,7 +9,7 @@ import { intervalOf, parts, unitFor } from './metrics.ts'
 import type { Figure, Point, Series } from './plot.ts'
 import { estimateOf, type Variant } from './summary.ts'
 
-/** Of all other metrics, less is better. */
+/** The metrics of which more is better. Of all others, less is better. */
 const MORE_IS_BETTER = /^(?:success|found|found\.all|collected|lookups|(?:near|holders)\.(?!sd).*)$/
 
 /** A variant competes if its `success` is at most this far below the highest of the plot. */
@@ -91,8 +91,8 @@ function successOf(variant: Variant): number | undefined {
 }
 
 /**
- * The `success` that a variant needs to compete. None is needed if an axis already charges for
- * failures.
+ * The `success` that a variant needs to compete. It is 0 if a metric on an axis already counts
+ * failures against the variant.
  */
 function leastSuccess(variants: readonly Variant[], { x, y }: Metrics): number {
   const hasPenalty = variants.every(({ settings }) =>

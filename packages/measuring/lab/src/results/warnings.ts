@@ -93,8 +93,8 @@ export function warningsOf(study: Study): Warning[] {
 }
 
 /**
- * Why results of real local nodes may differ from simulated ones. Unlike a warning, that is no
- * fault.
+ * Notes on why the results of real local nodes may differ from simulated ones. Unlike warnings,
+ * they point to no fault.
  */
 export function notesOf({
   on,
@@ -106,8 +106,8 @@ export function notesOf({
 }
 
 /**
- * Why an experiment with measuring objects has not measured what it was to. Unlike a warning, this
- * fails the command.
+ * The error message if measuring objects have returned no rows because they failed, or lack a
+ * column that the file names. Unlike a warning, this fails the command.
  */
 export function shortfallOf(study: Study): string | undefined {
   const [failed] = study.variants.flatMap(({ name, results }) =>
@@ -165,8 +165,8 @@ function ignoredInNetwork({ name }: Variant, { experiment }: Study): Finding[] {
 }
 
 /**
- * What a variant does not share with those of the other depth, although the file may look as if it
- * did.
+ * For a file that compares the overlay model with whole nodes: the settings that look shared, but
+ * apply to only one of the two depths.
  */
 function depthsDiffer({ name, settings }: Variant, { experiment, variants }: Study): Finding[] {
   const texts: string[] = []
@@ -238,8 +238,9 @@ function adviceFor(
 }
 
 /**
- * Compares the first and the last third of the parts. The lookups of a part share a network, so its
- * mean counts as one value (batch means). Noise is estimated from the differences between
+ * Describes the drift of a metric over the parts of a phase, or returns undefined if there is none.
+ * It compares the first and the last third of the parts. The lookups of a part share a network, so
+ * its mean counts as one value (batch means). Noise is estimated from the differences between
  * neighbouring parts, which a trend hardly raises.
  */
 export function driftOf(metric: Followed, parts: readonly (number | null)[]): string | undefined {

@@ -53,7 +53,8 @@ export async function traceOf(
   const [steps, wanted]: [StepRow[], WantedRow[]] = [[], []]
   const stop = new AbortController()
   const recorder: Recorder = {
-    // Nothing after this lookup matters. Throwing also ends a runner that never yields.
+    // The run ends after this lookup. Aborting is not enough for a runner that never yields, so
+    // this also throws.
     lookup: ({ lookup }) => {
       if (lookup !== row.lookup) return
       stop.abort(stop)

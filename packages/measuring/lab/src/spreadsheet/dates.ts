@@ -18,7 +18,8 @@ const MONTHS =
   'january february march april may june july august september october november december'.split(' ')
 
 /**
- * Three parts, the first separator and the time: `2024-01-31`, `31.1.2024`, `jan 31, 2024 2:30 pm`.
+ * Captures the three parts of a date, its first separator, and the time: `2024-01-31`, `31.1.2024`,
+ * `jan 31, 2024 2:30 pm`.
  */
 const DAY =
   /^([a-z]{3,}|\d{4}|\d\d?)([-/. ]) ?([a-z]{3,}|\d\d?)[-/., ] ?(\d{4}|\d\d?)(?:(?:t|,? )(.+))?$/

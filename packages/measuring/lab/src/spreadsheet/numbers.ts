@@ -3,7 +3,8 @@
 export type DecimalMark = 'point' | 'comma'
 
 /**
- * Digits, which may be in groups of three or in India's groups of two, a fraction and an exponent.
+ * For each decimal mark, captures the sign, the digits, the fraction and the exponent. The digits
+ * may be in groups of three, or in India's groups of two.
  */
 const FORMS: Readonly<Record<DecimalMark, RegExp>> = {
   point:

@@ -1,5 +1,5 @@
-// Holds the rows of a large table outside the heap. As objects, they take ten times the size of
-// their file.
+// Holds the rows of a large table in Buffers, outside the JavaScript heap, for the lab's data files
+// (../overlay/data-file.ts). As objects, rows take ten times the size of their file.
 import type { Row } from './table.ts'
 
 /** Rows are packed once they have this many characters together. */

@@ -41,8 +41,8 @@ export function headOf(text: string): string[] {
 }
 
 /**
- * The line that `fits` a header, and its separator. If there are several, the first with the most
- * names wins, because a title may be the name of a column.
+ * Finds the line that `fits` accepts as a header, with its separator. If there are several, the
+ * first with the most cells wins, because a title may consist of just the name of a column.
  */
 export function findHeader(
   text: string,
@@ -127,7 +127,10 @@ function folded(name: string): string {
   return name.normalize().toUpperCase()
 }
 
-/** People put spaces around cells, and write `5" disk` without escaping the quote. */
+/**
+ * The parser is lenient: people put spaces around cells, and write `5" disk` without escaping the
+ * quote.
+ */
 function optionsFor(delimiter: string) {
   const leniency = { trim: true, relax_quotes: true, relax_column_count: true }
   return { delimiter, record_delimiter: '\n', max_record_size: ROW_BYTES, ...leniency }
@@ -138,7 +141,10 @@ function withoutPadding(cells: string[], separator: string): string[] {
   return separator === ' ' ? cells.filter(Boolean) : cells
 }
 
-/** Cuts off the titles, whose quotes need not be those of CSV. */
+/**
+ * The text from the table's first line on. The titles above it are cut off, because their quotes
+ * need not be valid CSV.
+ */
 function from({ line }: Start, text: string): string {
   const titles = headOf(text).slice(0, line - 1)
   return text.slice(titles.reduce((length, title) => length + title.length + 1, 0))
@@ -199,7 +205,8 @@ class RowChecker {
   }
 
   /**
-   * Joined files repeat the header. In a single column, another letter case is more likely a value.
+   * Whether a row repeats the header, as in files that were concatenated. Letter case is ignored,
+   * except in a table with one column, where such a cell is more likely a value.
    */
   #repeatsHeader({ line, cells }: Row): boolean {
     const { cells: header, line: headerLine } = this.#start

@@ -6,7 +6,7 @@
 import { type DateOrder, parseDate } from './dates.ts'
 import { type DecimalMark, plainNumber } from './numbers.ts'
 
-/** Its message continues a sentence that begins with the cell. */
+/** An invalid cell. The message continues a sentence that begins with the cell: "is no date". */
 export class CellError extends RangeError {
   /** Whether the cell is valid in both notations. */
   readonly isAmbiguous: boolean
@@ -98,7 +98,8 @@ function columnOf<T, Notation extends string>(
     }
     const rival = known === one ? other : one
     const value = parse(cell, known)
-    // A convention counts like a proof, so that the order of the rows does not decide.
+    // A cell that is in the other notation by convention (`usual`) is refused like one that can
+    // only be in the other. Otherwise the order of the rows would decide how it is read.
     const isUsuallyRival = named === undefined && usual?.(cell) === rival
     if (value !== undefined && !isUsuallyRival) return value
     if (parse(cell, rival) === undefined) return value ?? refuse(invalid)

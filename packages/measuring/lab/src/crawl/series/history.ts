@@ -1,5 +1,6 @@
 // The folder of a series of crawls. Its journal is the only state. All other files are derived from
-// it, again at each start:
+// the journal again at each start. A session is the time for which a node stays online
+// (sessions.ts).
 //
 //   journal.jsonl          the begin, the visits and the end of each crawl
 //   crawls.csv             a row for each crawl
@@ -138,14 +139,18 @@ export class History {
       this.#isCrawling = true
       this.overview.begin(line)
     }
-    // The begin of this line's crawl was damaged.
+    // The line is skipped if the `begin` line of its crawl was damaged.
     if (!this.#isCrawling || line.crawl !== this.overview.crawl) return
     const ended = this.overview.ended
     this.sessions.add(line)
     if (line.kind === 'end') this.#endCrawl(line, this.overview.ended - ended)
   }
 
-  /** @param end undefined if the crawler was killed */
+  /**
+   * Adds the rows of the current crawl to the tables.
+   * @param end undefined if the crawler was killed
+   * @param left the number of sessions that the crawl has seen end
+   */
   #endCrawl(end?: Ended, left = 0): void {
     if (!this.#isCrawling) return
     this.#isCrawling = false
@@ -191,8 +196,8 @@ export class History {
 }
 
 /**
- * A trace keeps a node without an end online. That suits an open session, but would prolong a lost
- * one for ever.
+ * The row of sessions.csv. An open session has no end, so that a replay of the trace keeps its node
+ * online. A lost session gets its last answer as its end, because it would otherwise last for ever.
  */
 function rowOf({ node, start, end, state, isStartKnown }: Session): (string | number)[] {
   return [

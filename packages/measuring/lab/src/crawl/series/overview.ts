@@ -1,5 +1,5 @@
-// What the report of a series (report.ts) shows, in a bounded amount of memory: counts, the lengths
-// of sessions, and a sample of the crawls.
+// Collects what the report of a series of crawls shows (report.ts), in a bounded amount of memory:
+// counts, the lengths of sessions, and a sample of the crawls. history.ts feeds it.
 import type { Began, Ended, Session } from './sessions.ts'
 import { Survival } from './survival.ts'
 
@@ -8,18 +8,22 @@ export interface CrawlRow extends Omit<Ended, 'kind' | 'gone' | 'unsure'> {
   /** When it began. */
   readonly time: string
   readonly tookMs: number
-  /** The sessions that it saw begin, and end. */
+  /** The numbers of sessions that the crawl saw begin and end. */
   readonly joined: number
   readonly left: number
 }
 
-/** A crawl for the plots. Those with the same number of `gaps` before them are joined by a line. */
+/**
+ * A crawl that is kept for the plots. `gaps` counts the interruptions of the observation before it
+ * (sessions.ts). A plot joins the samples with the same count by a line.
+ */
 export interface Sample extends Pick<CrawlRow, 'time' | 'up' | 'unreachable' | 'stale' | 'agents'> {
   readonly gaps: number
 }
 
 /**
- * Sessions that were running when the observation began are far longer than the typical one, so
+ * The lengths of sessions, in two groups. `begun`: their start was observed. `running`: they were
+ * already running when the observation began. Those are far longer than the typical session, so
  * they are counted apart.
  */
 export type Lengths = Readonly<Record<'begun' | 'running', Survival>>
@@ -35,23 +39,24 @@ export class Overview {
   /** The protocol in which nodes were found. */
   protocol: string | undefined
   /**
-   * The start addresses of the first crawl that has found nodes, and any other that a later one has
-   * had.
+   * `bootstrap` has the start addresses of the first crawl that has found nodes. `otherAddress` is
+   * a start address of a later crawl that is not among them.
    */
   bootstrap: string | undefined
   otherAddress: string | undefined
   latest: CrawlRow | undefined
-  /** The latest crawl whose counts stand for the network. */
+  /** The latest crawl that was `complete` or `limited`. Only such crawls describe the network. */
   latestCounted: CrawlRow | undefined
   /** How many crawls have taken longer than their interval, and the longest time that one took. */
   overruns = 0
   longestMs = 0
+  /** The numbers of sessions that have ended, and that were lost (sessions.ts). */
   ended = 0
   lost = 0
   samples: Sample[] = []
   readonly statuses = { complete: 0, limited: 0, partial: 0, failed: 0, interrupted: 0 }
   readonly #lengths: Lengths = { begun: new Survival(), running: new Survival() }
-  /** Each `stride`th crawl is a sample. */
+  /** Every `stride`th crawl is kept as a sample. The stride doubles when there are too many. */
   #stride = 1
 
   begin(line: Began & Pick<CrawlRow, 'crawl' | 'time'>): void {
@@ -108,7 +113,8 @@ function count(
   { begun, running }: Lengths
 ): void {
   const lengths = isStartKnown ? begun : running
-  // With three significant digits, the memory does not grow with the number of sessions.
+  // Lengths are rounded to three significant digits. That bounds the number of distinct lengths,
+  // and so the memory.
   const ms = Number((end - start).toPrecision(3))
   lengths.add(ms, state === 'ended' ? 'ended' : 'censored', errorMs)
 }

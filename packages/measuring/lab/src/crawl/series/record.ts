@@ -1,5 +1,5 @@
 // Runs one crawl of a series, and writes its lines to the journal: the beginning, each visit, and
-// the end with the verdict of the census. run.ts decides when.
+// the end, which has the figures of its census (../census.ts). run.ts decides when to crawl.
 import { steadyMs } from '@halley/clock'
 import {
   agentsIn,
@@ -79,8 +79,8 @@ async function recordVisits(
     })
   }
 
-  // Each visit derives a signal from the crawl's. These would pile up at `stopEarly`, which lives
-  // for weeks.
+  // The crawl gets a signal of its own, because each visit derives another signal from it. If they
+  // were derived from `stopEarly`, which lives for weeks, they would pile up.
   const stop = new AbortController()
   const abort = () => stop.abort()
   stopEarly.addEventListener('abort', abort)
@@ -97,8 +97,8 @@ async function recordVisits(
 }
 
 /**
- * An interrupted or failed crawl says nothing about the nodes that did not answer. Only the others
- * have figures, and can end sessions.
+ * The last line of a crawl. An interrupted or failed crawl says nothing about the nodes that did
+ * not answer, so it has no figures, and ends no sessions.
  * @param online the nodes whose sessions are open
  */
 function verdictOn(

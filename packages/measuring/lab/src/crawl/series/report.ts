@@ -1,4 +1,6 @@
-// The summary, the plots and the report.html of a series of crawls.
+// Builds the summary, the plots and the report.html of a series of crawls, from its Overview
+// (overview.ts). history.ts writes them after each crawl. sessions.ts defines sessions, their
+// states (ended, open, lost), and gaps.
 import { escaped } from '@halley/drawing'
 import { shown } from '../../results/metrics.ts'
 import { dataOf, draw, type Figure, type Point, type Series } from '../../results/plot.ts'
@@ -16,9 +18,9 @@ export interface SeriesSummary {
   /** The latest crawl, whatever came of it. */
   readonly latest: CrawlRow | undefined
   readonly sessions: Readonly<Record<Session['state'], number>>
-  /** Of the sessions that began under observation, and that a crawl has seen. */
+  /** The median length of the sessions whose start a crawl has observed. */
   readonly median: Median
-  /** The remaining time of the others. */
+  /** For the sessions whose start is unknown: the median time from their first sighting on. */
   readonly medianRemaining: Median
   readonly warnings: readonly string[]
 }
@@ -31,8 +33,8 @@ interface Median extends Quantile {
 }
 
 /**
- * What each median is an estimate of. No crawler can tell how many sessions fall between its
- * visits, so neither is that of all sessions.
+ * What each median is an estimate of. Neither is the median of all sessions, because no crawler can
+ * tell how many sessions fall between its visits.
  */
 const SUBJECTS = {
   begun:
@@ -42,9 +44,9 @@ const SUBJECTS = {
 } as const
 
 const PLOTTED_AGENTS = 4
-/** Of an agent in a legend. */
+/** The most characters of an agent string that a legend shows. */
 const LEGEND_CHARACTERS = 32
-/** More markers would hide their line. */
+/** A line with more points than this has no markers, which would hide it. */
 const MAX_MARKED = 30
 
 export function summaryOf(
@@ -60,6 +62,7 @@ export function summaryOf(
     sessions: lengths.ended + lengths.censored,
     longestMs: lengths.longestMs
   })
+  /** The text with the count in place of `#`, or false if the count is 0. */
   const counted = (count: number, text: string) => count > 0 && text.replace('#', String(count))
   const unconfirmed = open.filter(({ state }) => state === 'lost').length
   const warnings = [
@@ -93,6 +96,7 @@ export function summaryOf(
   }
 }
 
+/** The warning that a folder may mix crawls of two networks. */
 export function mixWarning({ bootstrap }: Overview, otherAddress: string): string {
   return `the study began at ${bootstrap}, and continues from ${otherAddress}: if that is another network, the two are mixed; give each its own --out`
 }
@@ -117,7 +121,7 @@ export function describeCrawl({
   return `${clockOf(time)}, ${name}: ${figures.join(', ')}${warning ? `; ${warning}` : ''}`
 }
 
-/** For the terminal and the report. */
+/** The summary as pairs of a name and a text, for the terminal and the report. */
 export function summaryRows(summary: SeriesSummary): [name: string, text: string][] {
   const { protocol, since, crawls, sessions, median, medianRemaining } = summary
   const list = (counts: Readonly<Record<string, number>>) =>

@@ -1,21 +1,23 @@
-// Derives sessions from the journal of a series of crawls. It keeps only the open ones, and reads
-// no clock, so a restart that replays the journal arrives at the same state.
+// Derives sessions from the journal of a series of crawls (history.ts). A session is the time for
+// which a node stays online. Only the open sessions are kept here. No clock is read, so a restart
+// that replays the journal arrives at the same state.
 //
-//   1. A session ends when a finished crawl finds its node unreachable: halfway between the last
-//      answer and that visit.
-//   2. It begins half an interval before the first answer, if an earlier crawl would have found the
-//      node. Otherwise its start is unknown, and is put at the first answer. In the first crawl it
-//      is put at that crawl's start, so that a trace begins with the whole network.
-//   3. It is lost if its node was not checked for 2.5 intervals: it may have ended or not. So one
-//      missed crawl is bridged, but two are not.
+//   1. A session ends when a finished crawl finds its node unreachable. Its end is put halfway
+//      between the last answer and that visit.
+//   2. A session begins half an interval before the first answer, if an earlier crawl would have
+//      found the node. Otherwise its start is unknown, and is put at the first answer. In the first
+//      crawl it is put at that crawl's start, so that a trace begins with the whole network.
+//   3. A session is "lost" if its node was not checked for 2.5 intervals: it may have ended or not.
+//      So one missed crawl is bridged, but two are not. A "gap" is an interruption of the
+//      observation at which all sessions are lost.
 //
-// An answer counts if the census counts it (`sightingsIn`). That depends on later visits, so
-// answers wait until their crawl is over. An interval is the time between the starts of two crawls,
-// which grows if a crawl takes longer than planned.
+// An answer counts only if the census counts it (`sightingsIn` in ../census.ts). That depends on
+// later visits, so answers are held back until their crawl is over (`settle`). An interval is the
+// time between the starts of two crawls, which grows if a crawl takes longer than planned.
 import { type Agents, NOT_DIALLED, sightingsIn } from '../census.ts'
 import type { Visit } from '../crawl.ts'
 
-/** Each line has its time in ISO 8601, and the number of its crawl. */
+/** A line of the journal. Each has its time in ISO 8601, and the number of its crawl. */
 export type Line = { readonly time: string; readonly crawl: number } & (Began | Visited | Ended)
 
 export interface Began {
@@ -26,8 +28,8 @@ export interface Began {
 }
 
 /**
- * Its time is when it began. The entries of the table are only counted, because they would be
- * gigabytes a day.
+ * A visit. The line's time is when the visit began. The entries of the routing table are only
+ * counted, because they would take gigabytes a day.
  */
 interface Visited extends Omit<Visit, 'at' | 'neighbors'> {
   readonly kind: 'visit'
@@ -37,8 +39,8 @@ interface Visited extends Omit<Visit, 'at' | 'neighbors'> {
 export interface Ended {
   readonly kind: 'end'
   /**
-   * `limited`: by `--limit`. `partial`: the crawler was offline for a part of it. `failed`: no node
-   * answered.
+   * `limited`: the crawl was cut short by `--limit`. `partial`: the crawler was offline for a part
+   * of it. `failed`: no node answered.
    */
   readonly status: 'complete' | 'limited' | 'partial' | 'failed' | 'interrupted'
   readonly protocol?: string | undefined
@@ -50,7 +52,7 @@ export interface Ended {
   readonly agents?: Agents
   /** If it has failed: what came of its first visit. */
   readonly failure?: string
-  /** Why it has found only one node. */
+  /** Why the crawl has found so few nodes, if it has (`whyFew` in ../census.ts). */
   readonly warning?: string | undefined
   /** The nodes with open sessions that were unreachable, and since when. */
   readonly gone?: readonly (readonly [node: string, time: string])[]
@@ -67,13 +69,18 @@ export interface Session {
   readonly end: number
   readonly state: 'ended' | 'open' | 'lost'
   /**
-   * The most by which its length can be wrong, because the node came and left between two visits.
+   * The most by which the length can be wrong, because the exact start and end lie somewhere
+   * between two visits.
    */
   readonly errorMs: number
 }
 
+/** Rule 3. */
 const MAX_INTERVALS = 2.5
-/** A visit that times out leaves the journal silent for less than this. */
+/**
+ * A silence in the journal that is shorter than this may be a visit that is timing out. It never
+ * counts as a pause of the crawler.
+ */
 const LONGEST_VISIT_MS = 30_000
 
 export class Sessions {
@@ -89,26 +96,32 @@ export class Sessions {
   readonly #close: (session: Session) => void
   readonly #open = new Map<string, Session>()
   /**
-   * Where each node has answered. Those of lost sessions are kept until a crawl succeeds, because
-   * they lead back into the network.
+   * The address at which each node has last answered. The addresses of lost sessions are kept until
+   * a crawl succeeds, because they may lead the crawler back into the network.
    */
   readonly #addresses = new Map<string, string>()
-  /** Of the latest crawl. */
+  /** The nodes that the latest crawl has dialled, and those that have answered it. */
   readonly #dialled = new Set<string>()
   readonly #answered = new Set<string>()
   /** The visits that `settle` has yet to judge. */
   #unsettled: (Line & Visited)[] = []
-  /** The nodes that an earlier crawl has dialled in vain, without ending their sessions. */
+  /**
+   * The nodes that did not answer an earlier crawl, but whose sessions it could not end, as when it
+   * was interrupted.
+   */
   #doubted = new Set<string>()
   #bootstrap: readonly string[] = []
-  /** Also true in the crawls that make up for an interrupted first one. */
+  /** Stays true until a crawl has been finished and has found nodes. */
   #isFirstCrawl = true
   #everyMs = 0
   /** How long the latest finished crawl took. */
   #tookMs = 0
   /** Whether this crawl was paused, as when the machine slept. */
   #wasPaused = false
-  /** The latest crawl that would have found any node, except those of which it was unsure. */
+  /**
+   * The latest complete crawl, for rule 2. It would have found any node that was online, except
+   * those in `unsure`.
+   */
   #complete: { readonly began: number; readonly unsure: ReadonlySet<string> } | undefined
 
   /** @param close is given each session that has ended, or is lost */
@@ -126,8 +139,8 @@ export class Sessions {
   }
 
   /**
-   * The open sessions, if the observation ends now: one that its latest check has not confirmed is
-   * then lost.
+   * The sessions that are still open, as they are reported if the observation ends now. A session
+   * counts as lost if its node was dialled again and has not answered.
    */
   get remaining(): Session[] {
     const unconfirmed = this.#unconfirmed()
@@ -149,6 +162,7 @@ export class Sessions {
       this.#begin(time, line)
       return
     }
+    // After a long silence in the middle of a crawl, the crawler was paused, so rule 3 applies.
     if (time - this.latest > Math.max(this.#patienceMs, LONGEST_VISIT_MS)) {
       this.settle()
       this.#loseBefore(Number.POSITIVE_INFINITY)
@@ -172,14 +186,18 @@ export class Sessions {
   #visit(visit: Line & Visited): void {
     const { expected, address, outcome } = visit
     this.#unsettled.push(visit)
+    // Start addresses are visited first, and undialled addresses are recorded at once. So neither
+    // shows how far the crawl has come, which `#unconfirmed` derives from `#dialled`.
     const isOutOfTurn = this.#bootstrap.includes(address) || NOT_DIALLED.includes(outcome)
     if (expected !== undefined && !isOutOfTurn) this.#dialled.add(expected)
   }
 
   /**
-   * A crawl dials the known nodes in their order, and then the newcomers. So it has dialled all
-   * before the last one that it has recorded, even if a kill took their outcomes. A crawl in which
-   * nobody has answered says nothing.
+   * The nodes with open sessions that were dialled and have not answered since.
+   *
+   * A crawl dials the known nodes in their order, and then the newcomers. So it has dialled every
+   * node before the last one that it has recorded, even if a kill has lost their outcomes. A crawl
+   * in which no node has answered adds no nodes.
    */
   #unconfirmed(): Set<string> {
     const nodes = this.#answered.size === 0 ? [] : [...this.#addresses.keys()]
@@ -191,6 +209,7 @@ export class Sessions {
     )
   }
 
+  /** How long a node may go unchecked before its session is lost (rule 3). */
   get #patienceMs(): number {
     const soFar = this.#wasPaused ? 0 : this.latest - this.began || 0
     return MAX_INTERVALS * Math.max(this.#everyMs, this.#tookMs, soFar)
@@ -204,13 +223,14 @@ export class Sessions {
     this.#bootstrap = bootstrap.split(' ')
     // The longer interval counts if a restart has changed it.
     const patienceMs = Math.max(this.#patienceMs, MAX_INTERVALS * everyMs)
-    // After the clock was set back, nobody knows how much time has passed.
+    // If the clock was set back, the time that has passed is unknown, so all sessions are lost.
     this.#loseBefore(time < this.latest ? Number.POSITIVE_INFINITY : time - patienceMs)
     this.began = this.latest = time
     this.#everyMs = everyMs
     this.#wasPaused = false
   }
 
+  /** Closes as lost each session whose last answer was before `time`. */
   #loseBefore(time: number): void {
     const before = this.#open.size
     for (const session of this.#open.values())
@@ -219,6 +239,7 @@ export class Sessions {
     if (this.#complete !== undefined && this.#complete.began < time) this.#complete = undefined
   }
 
+  /** Counts an answer of a node, which opens or prolongs its session. */
   #sight(node: string, address: string, time: number): void {
     this.origin ??= this.began
     this.#answered.add(node)
@@ -255,7 +276,7 @@ export class Sessions {
     this.#tookMs = this.latest - this.began
     if (status === 'failed') return
     this.#isFirstCrawl = false
-    // The silence may have been the crawler's own.
+    // The crawler was offline for a while, so a dial without an answer casts no doubt on a node.
     if (status === 'partial') this.#dialled.clear()
     for (const [node, time] of gone) {
       const session = this.#open.get(node)

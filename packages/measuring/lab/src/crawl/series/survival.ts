@@ -1,6 +1,6 @@
-// The distribution of session lengths by Kaplan and Meier's estimator, in which a session whose end
-// was not seen counts as lasting at least as long as it was seen. `halley lab crawl` and
-// `halley lab watch` both use it.
+// Estimates the distribution of session lengths by Kaplan and Meier's method. A session whose end
+// was not seen is "censored": it counts as lasting at least as long as it was observed.
+// `halley lab crawl` and `halley lab watch` both use this.
 
 /**
  * From this length on, only `share` of the sessions are still running. `low` and `high` bound its
@@ -63,19 +63,20 @@ export class Survival {
   }
 
   /**
-   * The length within which this share of the sessions end. Its interval includes the error of the
-   * lengths. Otherwise many sessions would shrink it to a multiple of the time between two visits,
-   * whatever the true length is.
+   * The length within which this share of the sessions end, such as the median for 0.5. The
+   * confidence interval is widened by the error of the lengths. Otherwise, with many sessions, it
+   * would shrink to a multiple of the time between two visits, whatever the true length is.
    */
   quantile(endedShare: number): Quantile {
     if (this.#byLength.size === 0) return { ms: null, low: null, high: null }
     const levels = this.#levels()
-    // The product is rounded, and may miss an exact half.
+    // The curve is a product of floats, and may end just above an exact half, so 1e-9 is added.
     const target = 1 - endedShare + 1e-9
     const reachedBy = (curve: (level: Level) => number) =>
       levels.find((level) => curve(level) <= target)?.ms
-    // Greenwood's bound moves only when a session ends, however few are still observed. The second
-    // bound falls to 0 with the last of them.
+    // The lower of two bounds counts. Greenwood's bound moves only when a session ends, however few
+    // sessions are still observed. The second bound falls as those become fewer, to 0 with the
+    // last.
     const low = reachedBy((level) =>
       Math.min(level.low, level.share * leastShareIfAll(level.atRisk))
     ) as number
@@ -87,7 +88,10 @@ export class Survival {
     }
   }
 
-  /** The intervals are Greenwood's on the log-log scale, as in lifelines. */
+  /**
+   * The points of the curve. Their intervals are Greenwood's on the log-log scale, as in the Python
+   * package `lifelines`.
+   */
   #levels(): Level[] {
     let atRisk = this.ended + this.censored
     let share = 1

@@ -1,13 +1,14 @@
-// Tells a node that is gone from a crawler that is cut off. Otherwise an outage of the crawler's
-// own link would end every session.
+// Distinguishes a node that is gone from a crawler that has lost its own Internet connection.
+// Without this check, an outage at the crawler would end every session. record.ts uses it.
 //
-// A visit that meets silence, a closed port or no route counts only if some node has answered just
-// before, or answers right afterwards. If none does, its outcome is OFFLINE, which leaves the
-// node's state unknown.
+// A visit that meets silence, a closed port or no route counts only if some other node has answered
+// just before, or answers right afterwards. The nodes that are dialled to test this are called
+// witnesses. If none answers, the visit's outcome is OFFLINE, which leaves the node's state
+// unknown.
 import { steadyMs } from '@halley/clock'
 import type { Walker } from '../walker.ts'
 
-/** Shorter than any visit that times out. */
+/** An answer within this time proves that the link is up. Any visit that times out takes longer. */
 const RECENT_MS = 1_000
 /**
  * The addresses that are kept as witnesses, and how many of them are asked first. They take turns,
@@ -16,13 +17,13 @@ const RECENT_MS = 1_000
 const WITNESSES = { kept: 24, asked: 3 }
 
 /**
- * `up again`: the first witnesses were silent, so either they have left or the link was down for a
- * while.
+ * The result of asking the witnesses. `up again`: the first witnesses were silent, but others have
+ * answered. Either the first have left, or the link was down for a while, so the visit is repeated.
  */
 type Uplink = 'up' | 'up again' | 'down'
 
 /**
- * For one crawl.
+ * Wraps `walker.open` with the check, for one crawl.
  * @param known addresses that have answered in earlier crawls: the witnesses until a node answers
  *   in this one
  */
@@ -31,8 +32,8 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
   let answeredAt = Number.NEGATIVE_INFINITY
   let answers = 0
   /**
-   * Usually the start address. It remains a witness, because the nodes that were visited last may
-   * leave together.
+   * The first address that has answered, usually the start address. It always remains a witness,
+   * because the nodes that were visited last may leave together.
    */
   let firstToAnswer: string[] = []
   let asking: Promise<Uplink> | undefined
@@ -40,7 +41,7 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
   const open: Walker['open'] = async (address, ...rest) => {
     const link = await walker.open(address, ...rest)
     if ('outcome' in link) return link
-    // Many nodes of earlier crawls may have left since.
+    // The first answer replaces the witnesses from earlier crawls, many of which may have left.
     if (answers++ === 0) {
       witnesses = []
       firstToAnswer = [address]
