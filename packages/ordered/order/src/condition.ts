@@ -16,14 +16,11 @@ export interface Condition {
   readonly storageUsed: number
   /** Bytes that receipts take in these groups, in addition. */
   readonly receiptBytes: number
-  /** How many owning nodes have used up their storage allowance. */
+  /** How many nodes have used up the storage that each may fill (`ownerStorageBytes`). */
   readonly ownersFull: number
   /** The groups that this node leads which have fewer than N current members. */
   readonly short: number
-  /**
-   * For how long the earliest timer or end of a lifetime has been due, in the groups that this node
-   * leads.
-   */
+  /** How long the earliest timer or expiry is overdue, in the groups that this node leads. */
   readonly lateMs: Millis
 }
 
@@ -31,9 +28,11 @@ export interface Condition {
 interface Reading {
   /** The index of the log's last entry when the reading was taken. */
   readonly index: number
+  /** The counters of storage: each one's key in the state, and the bytes that it counts. */
   readonly usage: readonly (readonly [key: string, bytes: number])[]
   readonly storedBytes: number
   readonly receiptBytes: number
+  /** When the group's earliest timer or expiry is due. Infinity if it has none. */
   readonly firstWake: Millis
 }
 

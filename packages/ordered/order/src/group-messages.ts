@@ -36,7 +36,7 @@ const LEADER_STATUS = struct({
   /** Whether the leader takes requests. */
   isServing: BOOLEAN,
   /**
-   * False just after the group was quiescent, because the states may date from before that time.
+   * False just after the group was quiescent (idle), because `states` may date from before that.
    */
   isFresh: BOOLEAN,
   /** The state of each voter, in the order of `allVoters`. */
@@ -89,8 +89,8 @@ export const GROUP_MESSAGES = {
   ask: struct({ origin: NODE, id: whole(), query: QUERY }),
   answer: struct({ origin: NODE, id: whole(), result: union('kind', RESULTS) }),
   /**
-   * An operator has the node begin the message's epoch from the data that it has, as the only
-   * member.
+   * Sent on an operator's command. The receiver begins the message's epoch from the data that it
+   * has, as the group's only member.
    */
   recover: struct({}),
   /**
@@ -115,7 +115,10 @@ export const GROUP_MESSAGES = {
    * (groups/allowances.ts).
    */
   allows: struct({ allowances: ALLOWANCES }),
-  /** The sender is about to stop, and the leader can do without it (groups/stopping.ts). */
+  /**
+   * The sender is about to stop (groups/stopping.ts). The leader answers `excused` once the group
+   * can do without the sender.
+   */
   stopping: struct({}),
   excused: struct({ term: COUNTER })
 }

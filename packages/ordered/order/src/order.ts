@@ -123,7 +123,7 @@ export interface OrderInit extends Omit<NodeParts, 'counts' | 'mayExport'> {
   readonly emit: (effect: OrderEffect) => void
 }
 
-/** After the disk has refused a write, the members start again from what it has. */
+/** How long after a refused write the members start again, from what the disk has. */
 const REOPEN_MS = 1_000
 
 export class Order {
@@ -141,9 +141,12 @@ export class Order {
   readonly #sweeps = new Sweeps()
   #witnesses: Witnesses
   readonly #allowances: PeerAllowances
-  /** The nodes that were told this one's allowances over their current connection. */
+  /** The nodes that were told this node's allowances over their current connection. */
   readonly #informed = new LruMap<NodeId, true>(1_024)
-  /** Undefined after a refused write, and between `abandon` and `reopen`. */
+  /**
+   * This node's members of all groups. Undefined after a refused write, and between `abandon` and
+   * `reopen`.
+   */
   #members: LocalGroups | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
   #groupSet: GroupSet | undefined
@@ -157,9 +160,12 @@ export class Order {
   #holdsData: boolean | undefined
   #stopping: Stopping | undefined
   readonly #unsent = new Unsent()
+  /** Messages that this node has sent to itself. `settle` handles them. */
   #ownMessages: GroupMessage[] = []
   readonly #queries = new RecentQueries()
+  /** The peers that were already reported as belonging to another group set. */
   readonly #foreigners = new LruMap<NodeId, true>(100)
+  /** Counts the seeds that were derived from the node's secret, so that each is different. */
   #drawn = 0
   #tickedAt: Millis = Number.NEGATIVE_INFINITY
 
@@ -213,8 +219,9 @@ export class Order {
     })
   }
 
-  /** Whether a client's write is on this node's disk, or on its way there (disk/contents.ts). */
+  /** Whether a client's write is on this node's disk, or is being written (disk/contents.ts). */
   get holdsData(): boolean {
+    // The keys of all groups begin with G or H (disk/layout.ts).
     this.#holdsData ??= Iterator.from(this.#init.disk.scan({ after: 'G', before: 'I' })).some(
       storesData
     )
@@ -227,8 +234,8 @@ export class Order {
   }
 
   /**
-   * In how many groups this node has a member. The node should not leave the cluster before that
-   * is 0.
+   * The number of groups in which this node has a member. The node should not leave the cluster
+   * until this is 0.
    */
   get members(): number {
     return this.#members?.size ?? membersOn(this.#init.disk)
@@ -240,7 +247,7 @@ export class Order {
 
   /**
    * The messages and webhooks that wait in the groups which this node leads, and the failed ones
-   * that these keep.
+   * that those groups keep as dead letters.
    */
   get backlog(): Omit<Backlog, 'oldest'> & { readonly failed: Record<DeadKind, number> } {
     const outboxes = this.#localGroups.flatMap(({ service }) => service?.outbox ?? [])
@@ -313,6 +320,7 @@ export class Order {
    * Creates the groups here if no node knows of any. Otherwise each group without a majority
    * continues from its longest log that can be found. `done` gets the groups in their state before
    * the recovery.
+   * @param only recovers no other groups than these
    */
   recover(done: (groups: readonly GroupView[]) => void, only?: readonly number[]): void {
     const { self, mayExport } = this.#init
@@ -326,8 +334,9 @@ export class Order {
         )
         if (survivor !== undefined && revision > 0)
           this.#send(survivor, { type: 'recover', group, epoch })
-        // Only this node may begin an epoch without entries (groups/local-groups.ts). A stranger
-        // must not, since the members may merely be restarting.
+        // No node has entries of the group, so it begins empty. A node does that only at its own
+        // request (groups/local-groups.ts). An untrusted node must not do it at all, since the
+        // members may merely be restarting.
         else if (mayExport(self)) this.#send(self, { type: 'recover', group, epoch })
       }
       done(groups)
@@ -335,8 +344,8 @@ export class Order {
   }
 
   /**
-   * The node is about to stop. `done` is called when it may, with the number of groups that it
-   * could not wait for.
+   * Prepares the groups for this node's stop. `done` is called when the node may stop, with the
+   * number of groups that it could not wait for.
    */
   stop(done: (left: number) => void): void {
     this.#stopping = new Stopping({
@@ -368,8 +377,8 @@ export class Order {
   }
 
   /**
-   * A node that knows of the groups can never help to create others, so each node hears of them as
-   * soon as it connects.
+   * A node has connected. It is told of the group set at once, because a node that knows of the
+   * groups never helps to create a second set.
    */
   met(node: NodeId): void {
     this.#informed.take(node)
@@ -393,7 +402,7 @@ export class Order {
     this.#router.lost(node)
   }
 
-  /** Messages to or from a node wait behind other bytes. */
+  /** Messages to or from a node are queued behind other traffic on the connection. */
   delayed(node: NodeId, now: Millis): void {
     this.#router.delayed(node, now)
   }
@@ -476,7 +485,7 @@ export class Order {
     this.flush()
   }
 
-  /** Takes the messages that this node has sent to itself. To be called at the end of each step. */
+  /** Handles the messages that this node has sent to itself. Call it at the end of each step. */
   settle(): void {
     while (this.#ownMessages.length > 0) {
       const messages = this.#ownMessages
@@ -486,8 +495,8 @@ export class Order {
   }
 
   /**
-   * Settles, and emits the messages and the write that the inputs so far have led to. The more
-   * inputs share that, the less each costs.
+   * Calls `settle`, then emits the messages and the disk write that the inputs so far have led to.
+   * The more inputs share one flush, the less each costs.
    */
   flush(): void {
     const { emit } = this.#init
@@ -520,8 +529,9 @@ export class Order {
   }
 
   /**
-   * Sends a failure in place of a query or an answer that is beyond a limit of the decoder. What an
-   * import brings is checked at the leader's own node too, because it is stored as it is.
+   * Whether a query or an answer exceeds a limit of the decoder. If so, a failure is sent in its
+   * place. Messages to this node itself are not checked, except for imports, whose content is
+   * stored as it is.
    */
   #isUnreadable(to: NodeId, message: GroupMessageOf<'ask' | 'answer'>): boolean {
     const { group, epoch, origin, id } = message
@@ -547,6 +557,7 @@ export class Order {
     return true
   }
 
+  /** Dispatches one message, from a peer or from this node itself, to the part that handles it. */
   #take(from: NodeId, message: GroupMessage): void {
     if (message.group >= (this.#groupSet?.groups ?? 1)) {
       if (message.type === 'find')
@@ -564,8 +575,9 @@ export class Order {
       this.#statusPoll.found(from, message)
     }
     if (this.#speaksForGroup(from, message) && !this.#believes(from, message.group)) {
-      // A former member is still dismissed. Only its term is ignored, because that would depose the
-      // leader.
+      // The sender is not believed, so its message is dropped. The exception is a `find` from a
+      // stray member, which the leader may need to dismiss. It is handled without its term, because
+      // a later term would depose the leader.
       if (message.type !== 'find' || !message.stray?.term) return
       return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
     }
@@ -588,8 +600,8 @@ export class Order {
   }
 
   /**
-   * Whether the message could change this node's member, or where it sends the queries of its
-   * clients.
+   * Whether the message could change this node's member, or the node to which it sends the queries
+   * of its clients. Such a message counts only if its sender is believed (`#believes`).
    */
   #speaksForGroup(from: NodeId, message: GroupMessage): boolean {
     const { group, epoch } = message
@@ -607,8 +619,9 @@ export class Order {
       case 'dismiss':
         return message.member === raft?.id
       case 'find':
-        // A former member in a later term refuses its dismissal, and so cannot join again. An
-        // invited node gains no power by being heard.
+        // A former member in a later term refuses its dismissal, and so could never join again
+        // unless the leader adopts that term. So an invited node is always heard. It gains no power
+        // by that.
         if (this.#members?.groupOf(group)?.reconfiguration?.invites(from)) return false
         return (message.stray?.term ?? 0) > (raft?.term ?? Number.POSITIVE_INFINITY)
       case 'found':
@@ -624,7 +637,7 @@ export class Order {
   }
 
   /**
-   * Tells a node this one's allowances, once for each connection. Usually they travel with the
+   * Tells a peer this node's allowances, once for each connection. Usually they travel with the
    * first other message.
    */
   #inform(node: NodeId, mayWait = false): void {
@@ -636,10 +649,14 @@ export class Order {
 
   /**
    * Checks a query's sender and passes the query to the group's service. A follower forwards it to
-   * the leader instead, unless it was forwarded already. `from` is proven by the connection.
-   * `origin` is the node that the message claims to have begun at, and `sender` the one that it is
-   * taken to come from. Only a client's `request` from another node needs the last checks: that it
-   * is no duplicate message, and that its caller is genuine.
+   * the leader instead, unless it was forwarded already. Three nodes are involved:
+   * - `from` sent this message, as the connection proves.
+   * - `origin` is where the message claims to have begun.
+   * - `sender` is the node that is held responsible: `origin` if the claim is believed, else
+   *   `from`.
+   *
+   * Only a client's `request` from another node needs the last checks: that the message is not a
+   * duplicate, and that its caller is genuine.
    */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove, mayExport, mayQuery = mayExport } = this.#init
@@ -689,8 +706,8 @@ export class Order {
   }
 
   /**
-   * Whether a query may bypass the handlers. Members may, and nodes that have the right. If a
-   * member passes the query on, its origin has to be one of these.
+   * Whether a query may bypass the handlers. Members of the group may, and nodes for which
+   * `hasRight` holds. If a member forwards the query, its origin has to be one of these.
    */
   #mayBypass(
     from: NodeId,
@@ -704,6 +721,10 @@ export class Order {
     return isMember(from) ? isMember(origin) || hasRight(origin) : hasRight(from)
   }
 
+  /**
+   * Whether a node may deliver messages in the name of a group's objects. An untrusted node may
+   * only if the senders belong to that group, and the node is or was a member of it.
+   */
   #mayDeliver(node: NodeId, { group, letters }: Delivery): boolean {
     const { self, mayExport } = this.#init
     if (mayExport(node)) return true
@@ -713,9 +734,11 @@ export class Order {
     return node === self || this.#witnesses.wasMember(group, node)
   }
 
+  /** Hands an answer to the router. An answer to a forwarded query is passed on to its origin. */
   #answered(from: NodeId, message: GroupMessageOf<'answer'>): void {
     if (message.origin === this.#init.self) return this.#router.answered(from, message)
-    // Any node can send an answer, so its epoch must not make the member resign.
+    // `groupOf` rather than `groupAt`: any node can send an answer, so the answer's epoch must not
+    // make the member resign.
     const leader = this.#members?.groupOf(message.group)?.raft.leaderId
     if (leader !== undefined && nodeOf(leader) === from) this.#send(message.origin, message)
   }
@@ -731,8 +754,8 @@ export class Order {
   }
 
   /**
-   * A peer's groups belong to another group set. Nothing is merged: each side keeps its own
-   * objects. The other node is told, so that it reports this too.
+   * A peer's groups belong to another group set. Nothing is merged: each set keeps its own objects.
+   * The peer is greeted, so that it reports the mismatch too.
    */
   #foreign(peer: NodeId): void {
     if (this.#foreigners.get(peer)) return
@@ -773,8 +796,8 @@ export class Order {
 }
 
 /**
- * A greeting only carries the group set, as every packet does. No member has this name, so its
- * receiver ignores the message itself.
+ * A message that is sent only for its packet, since every packet carries the group set. It
+ * dismisses a member that cannot exist, so the receiver ignores the message itself.
  */
 const GREETING: GroupMessage = {
   type: 'dismiss',
@@ -791,8 +814,8 @@ function isAboutCreation(
 }
 
 /**
- * Whether the message counts although one of the two nodes knows of no groups. A `found` does only
- * if it says that its sender knows nothing.
+ * Whether the message is handled although its sender or this node knows of no groups. A `found` is
+ * handled only if it says that its sender knows nothing.
  */
 function needsNoGroupSet(message: GroupMessage): boolean {
   if (message.type === 'found') return message.status === undefined && message.epoch === 0

@@ -198,8 +198,8 @@ export const QUESTIONS = {
     isImport: true
   },
   /**
-   * Takes a consistent snapshot to a step, and renews its lease. The count is 1 if the group had
-   * the snapshot before.
+   * Advances a consistent snapshot (`cut` is its id) to a step, and renews its lease. The count is
+   * 1 if the group had the snapshot before.
    */
   step: {
     tag: 6,

@@ -1,6 +1,6 @@
-// What the parts of this core get from their surroundings, at three levels: the node, one of its
-// groups, and one term as that group's leader. Each part extends one of these by what it alone
-// needs.
+// The dependencies that the parts of this core share, at three levels: the node (`NodeParts`), one
+// of its groups (`GroupParts`), and one term as that group's leader (`LeaderParts`). Each part
+// extends one of these with the dependencies that only it needs.
 
 import type { ClusterClocks, Millis } from '@halley/basics'
 import type { Actor, NodeId, StalledPart, StorageShares } from '@halley/model'
@@ -24,7 +24,7 @@ export interface Placement {
   sites?(): ReadonlyMap<NodeId, Site>
   /** Whether the node has left the ring or is leaving it, or is a visiting node of the overlay. */
   hasLeft(node: NodeId): boolean
-  /** Whether this node takes the other for down. Absent: it suspects none. */
+  /** Whether this node suspects that `node` is down. Absent: it suspects none. */
   isDown?(node: NodeId): boolean
   /** The stalled part of this node or of another. Absent: no node stalls. */
   stallOf?(node: NodeId): StalledPart | undefined
@@ -41,7 +41,7 @@ export interface Placement {
 
 export interface NodeParts {
   readonly self: NodeId
-  /** Where ids and the numbers of rounds begin. It is drawn at each start. */
+  /** A random number, drawn at each start. Ids and the numbers of rounds count up from it. */
   readonly boot: number
   /** A source of randomness that no other node knows. It is drawn at each start. */
   readonly secret: string
@@ -52,7 +52,7 @@ export interface NodeParts {
   /** The wall clock that most nodes of the cluster agree on. */
   readonly wall: () => Millis
   readonly clocks: ClusterClocks
-  /** An assertion has failed. */
+  /** Reports a failed assertion. */
   readonly broken: (message: string) => void
   /**
    * Whether a node is trusted like a member: it may list the objects and rows of any group, and is
@@ -77,7 +77,7 @@ export interface GroupParts extends NodeParts {
    */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
   readonly usage: UsageBounds
-  /** What visitors have added to all groups that this node leads. */
+  /** The bytes that visitors have added to all groups that this node leads. */
   readonly visitors: StorageShares
   /**
    * Requests a flush of the group: something may be ready to send, or its deadline may have moved

@@ -4,7 +4,7 @@
 import type { NodeId } from '@halley/model'
 import type { GroupMessage } from './group-messages.ts'
 
-/** Answers to heartbeats that may wait for one node: those of all groups, twice. */
+/** The most answers to heartbeats that may wait for one node: two for each of 64 groups. */
 const WAITING_MESSAGES = 128
 
 interface Queue {
@@ -30,7 +30,7 @@ export class Unsent {
     if (queue.messages.push(message) > WAITING_MESSAGES || !mayWait) this.#urge(queue)
   }
 
-  /** To be called at each heartbeat. */
+  /** Makes every waiting message urgent, and drops the empty queues. Called at each heartbeat. */
   urgeAll(): void {
     for (const queue of this.#queues.values()) {
       if (queue.messages.length === 0) this.#queues.delete(queue.to)

@@ -1,13 +1,14 @@
-// Tells what clients have written from what the groups store for themselves. A mere read creates
-// the groups, and a refused call leaves a receipt. Neither makes a node hold data, so it can still
-// give these groups up and rejoin its former cluster (network/src/cluster/greeting.ts).
+// Distinguishes the data that clients have written from the bookkeeping of the groups. A mere read
+// creates the groups, and a refused call leaves a receipt. Neither counts as data. A node without
+// data can still abandon its groups and rejoin its former cluster
+// (network/src/cluster/greeting.ts).
 import { KEYS } from '../objects/format.ts'
 import type { Change } from './journal.ts'
 import { ENTRY } from './layout.ts'
 
 const BOOKKEEPING: readonly string[] = [KEYS.clocks, KEYS.receipt, KEYS.receiptBytes]
 
-/** A key of a group's log or state (layout.ts): which of the two, and the rest. */
+/** Matches a key of a group's log or state (layout.ts). Captures `l` or `d`, and the rest. */
 const OF_GROUP = /^(?:G.|H..)([ld])(.*)/s
 
 /**

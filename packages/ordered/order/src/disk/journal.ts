@@ -62,12 +62,12 @@ export function changeBytes(change: Change): number {
   return change[0].length + (change[1]?.length ?? 0)
 }
 
-/** Keys that one sweep removes by default, and the bytes of values that finding them may read. */
+/** The default limits of one sweep: the keys that it removes, and the bytes that it reads. */
 const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
 /**
- * Adds the removals of the first pairs to `changes`. Returns whether it has stopped at a limit, so
- * that more may be left.
+ * Adds a removal of each pair to `changes`, up to the limit. Returns whether it stopped at the
+ * limit, in which case more pairs may be left.
  */
 export function addRemovals(changes: Change[], pairs: Iterable<Pair>, limit = SWEEP): boolean {
   let bytes = 0

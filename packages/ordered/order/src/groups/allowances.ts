@@ -5,7 +5,7 @@
 //    moves between equal nodes, because an object could then use up the budget of each in turn.
 // 2. Each group keeps a member that is not strict. A node is strict if most nodes of the group's
 //    preference list allow more of something. So a few nodes can neither lower a group's limits,
-//    nor gain seats by announcing high ones.
+//    nor become members by announcing high ones.
 //
 // An allowance is the limit behind one error code, as a number. A node counts as equal to this one
 // until it has reported other allowances.
@@ -17,7 +17,7 @@ export const ALLOWANCES = list(pair(text(40), whole()), 64)
 
 export type Allowances = TypeOf<typeof ALLOWANCES>
 
-/** Nodes that are remembered. */
+/** The most peers whose allowances are remembered. */
 const PEERS = 1_024
 
 export class PeerAllowances {
@@ -41,7 +41,7 @@ export class PeerAllowances {
     return this.#peers.get(node) !== undefined
   }
 
-  /** By how much the node allows more than this one before it fails with the code. */
+  /** By how much the node's limit behind an error code exceeds this node's. Negative if lower. */
   lead(node: NodeId, code: string): number {
     const own = this.#own.get(code) ?? 0
     return (this.#peers.get(node)?.get(code) ?? own) - own

@@ -15,12 +15,15 @@ import type { NodeParts, Site } from '../shared-parts.ts'
 type Lists = readonly (readonly NodeId[])[]
 
 /**
- * A node is full at this multiple of its share, rounded up. With less, more groups would move at
- * each change.
+ * A node is full at this multiple of its share, rounded up. With a smaller factor, more groups
+ * would move whenever a node joins or leaves.
  */
 const SLACK = 1.15
 
-/** Rather than exceed this multiple, a group takes its leader from outside its list. */
+/**
+ * If even the best node of a group's list already leads this multiple of its share, the group takes
+ * its leader from outside the list.
+ */
 const MOST_LEADS = 1.5
 
 /**
@@ -119,14 +122,14 @@ export function assign(
 }
 
 /**
- * This node's current assignment, which all its leaders share. A node that leads nothing looks
- * nothing up.
+ * Keeps the result of `assign` up to date, for all leaders at this node. A node that leads no group
+ * never renews it, and so makes no lookups.
  */
 export class Assignment {
   readonly #parts: NodeParts
   readonly #groups: number
   #members: Lists | undefined
-  /** What `#members` was computed from. */
+  /** The inputs that `#members` was computed from: the lists, their nodes, the sites as JSON. */
   #lists: Lists = []
   #nodes: readonly NodeId[] = []
   #sites = ''

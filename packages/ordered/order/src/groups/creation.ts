@@ -26,7 +26,7 @@ import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
 
 /** What the network knows about how the cluster began. */
 export interface CreationFacts {
-  /** The maker, if it is known. */
+  /** The maker: the node that generated the cluster's id. Undefined if it is not known. */
   readonly creator?: NodeId | undefined
   /** Whether this node has never been in a cluster with others. */
   readonly isAlone: boolean
@@ -51,8 +51,8 @@ interface Round {
    */
   readonly pledges: Map<NodeId, boolean>
   /**
-   * A round that has met a rival ends after this time. It differs from node to node, so that one of
-   * them wins.
+   * A round that has met a rival candidate ends after this time. The time is random, so that one of
+   * the rivals outlasts the others and wins.
    */
   readonly patientUntil: Millis
   hasRival: boolean
@@ -93,16 +93,16 @@ export class Creation {
   }
 
   /**
-   * A client of the node `from` waits for the groups. Called again as long as it does. A node
-   * campaigns for its own clients, and for those of a node that has left and so cannot. The maker
-   * campaigns for any.
+   * Starts or continues a round, because a client of the node `from` waits for the groups. It is
+   * called repeatedly while the client waits. A node campaigns for its own clients, and for the
+   * clients of a node that has left and so cannot campaign. The maker campaigns for any client.
    */
   need(from: NodeId): void {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
     if (from !== self && creator !== self && !placement.hasLeft(from)) return
-    // A node that is alone but not the maker has yet to reach the cluster that it was told to join,
-    // which may have groups.
+    // A node that is alone and is not the maker must not campaign. It has yet to reach the cluster
+    // that it was told to join, and that cluster may have groups.
     if ((isAlone && creator !== self) || placement.hasLeft(self) || this.#hasRecord) return
     if (this.#hasWon) return create()
     if (this.#isIdle) {
@@ -136,8 +136,8 @@ export class Creation {
     if (journal === undefined || this.#hasRecord) return
     if (message.type === 'pledge') return this.#pledged(from, message)
     const earlier = this.#pledgeIn(journal)
-    // The candidate of a damaged pledge may have won, and nobody can release the pledge. So this
-    // node abstains.
+    // A node whose stored pledge is damaged abstains. The pledge's candidate may have won, and
+    // nobody can release the pledge.
     if (earlier === 'damaged') return
     const isSame = earlier?.candidate === from && earlier.round === message.round
     if (message.type === 'release') return isSame ? this.#store(journal, undefined) : undefined
@@ -171,11 +171,13 @@ export class Creation {
     }
   }
 
+  /** Gives way to a rival: ends the round, and waits a random time before the next. */
   #standBack(): void {
     this.#round = undefined
     this.#beginsAt = this.#init.now() + 200 + this.#init.prng.below(800)
   }
 
+  /** Adds the nodes to the round's voters, and sends a claim to those that have not pledged. */
   #canvass(round: Round, nodes: readonly NodeId[]): void {
     const { send } = this.#init
     if (round !== this.#round) return

@@ -20,6 +20,7 @@ export interface Electorate {
 export const ELECTORATE_NODES = 32
 
 /**
+ * The electorate after a change of peers, without this node itself.
  * @param before the other nodes of the electorate so far
  * @param peers the nodes that the overlay has not forgotten
  */

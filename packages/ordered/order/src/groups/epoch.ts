@@ -7,7 +7,10 @@ export function recoveriesOf(epoch: number): number {
   return Math.floor(epoch / 16 ** RANDOM_DIGITS)
 }
 
-/** @param random hexadecimal digits */
+/**
+ * The epoch that a recovery begins after `epoch`.
+ * @param random hexadecimal digits
+ */
 export function epochAfter(epoch: number, random: string): number {
   return (
     (recoveriesOf(epoch) + 1) * 16 ** RANDOM_DIGITS +

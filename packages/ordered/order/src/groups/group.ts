@@ -43,9 +43,10 @@ export interface GroupInit extends SharedParts, GroupParts {
   readonly assignment: Assignment
 }
 
+/** How often the election messages that wait in `#ballots` are judged again. */
 const BALLOT_CHECK_MS = 50
 
-/** More than all other voters send, unless a hostile node invents members. */
+/** The most entries of `#ballots`. Only a hostile node that invents members can fill it. */
 const BALLOTS = 100
 
 export class Group {
@@ -158,6 +159,9 @@ export class Group {
     this.#judgeBallots()
   }
 
+  /**
+   * Passes each waiting vote request or vote to Raft, or drops it, once `#probation` has a verdict.
+   */
   #judgeBallots(): void {
     for (const [name, [from, message]] of this.#ballots) {
       const candidate = message.type === 'vote' ? message.last : this.raft.log.last
@@ -168,7 +172,9 @@ export class Group {
     }
   }
 
-  /** Called at `deadline`: starts an election, or runs the timers of objects. */
+  /**
+   * Called at `deadline`. Starts an election if one is due and allowed, and runs objects' timers.
+   */
   tick(mayCampaign: boolean): void {
     this.#judgeBallots()
     if (mayCampaign) this.raft.tick()
@@ -218,8 +224,8 @@ export class Group {
       hasRequests: (): boolean => service.outbox.pending.hasRequests,
       send: (to, message) => this.#send(to, message)
     })
-    // A leader with a damaged state leaves the group, and is invited again as a newcomer. The only
-    // member cannot.
+    // A leader with a damaged state leaves the group, and is invited again as a newcomer. A group's
+    // only member cannot leave. `tryRetire` returns whether the leader will.
     const tryRetire = (): boolean => reconfiguration.retire()
     const service = new Service({
       ...this.#init,

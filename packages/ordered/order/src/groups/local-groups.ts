@@ -82,12 +82,16 @@ type MemberMessage = GroupMessageOf<
   'raft' | 'vacant' | 'invite' | 'joined' | 'dismiss' | 'find' | 'found' | 'recover' | 'stopping'
 >
 
+/** The most keys that one write of a purge removes. */
 const PURGE_BATCH = 2_000
 
-/** How often an election that waits asks for its turn. */
+/** How often a group whose election is queued (campaigns.ts) asks for its turn. */
 const QUEUE_MS = 100
 
-/** How many keys `#elsewhere` caches. They are counters of storage, one for each owning node. */
+/**
+ * How many keys `#elsewhere` caches. The keys are storage counters, one for each node that has
+ * objects charged to it.
+ */
 const READINGS = 256
 
 function recordsOf(groupSet: GroupSet): Change[] {
@@ -98,14 +102,14 @@ export class LocalGroups {
   readonly journal: Journal
   readonly #init: LocalGroupsInit
   /**
-   * The bytes that each visitor has added. All groups share it and `#usage`, the cached bounds of
-   * their storage, because limits count them together.
+   * The bytes that each visitor has added. All groups share this and `#usage` (the cached bounds of
+   * their storage), because the limits count all groups together.
    */
   readonly #visitors = new StorageShares()
   readonly #places = new Map<number, Place>()
   /**
-   * Groups that need every heartbeat, as of their last flush. The others cost nothing between their
-   * own rare ones.
+   * The groups that were not quiescent (idle) at their last flush, and so need every heartbeat.
+   * Quiescent groups cost nothing between their own rare heartbeats.
    */
   readonly #awake = new Set<number>()
   /** The deadline of each group, as of its last flush. */
@@ -155,7 +159,7 @@ export class LocalGroups {
     return this.#groupSet
   }
 
-  /** The local members that others count on, or are about to. */
+  /** The number of this node's members, including those that are being created or removed. */
   get size(): number {
     if (this.#isCreating && this.#groupSet === undefined) return this.#init.options.orderedGroups
     return [...this.#places.values()].filter(({ is }) => is !== 'remains').length
@@ -208,8 +212,8 @@ export class LocalGroups {
     if (this.#groupSet !== undefined || this.#isCreating) return
     // A node that has left may stop at any moment, and take the only members with it.
     if (this.#init.placement.hasLeft(this.#init.self)) return
-    // The group set's record is there but damaged. New groups would overwrite the logs of the old
-    // ones, which `halley restore` can still read.
+    // If the group set's record is there but damaged, nothing is created. New groups would
+    // overwrite the logs of the old ones, which `halley restore` can still read.
     if (this.#init.disk.read(GROUP_SET_KEY) !== undefined) return
     this.#isCreating = true
     const groupSet = { id: this.#nonce(), groups: this.#init.options.orderedGroups }
@@ -323,8 +327,8 @@ export class LocalGroups {
   receive(from: NodeId, message: MemberMessage): void {
     const { group: index, epoch } = message
     if (message.type === 'recover') return this.#recover(from, index, epoch)
-    // `joined` is this node's member, if it has one. `group` is the same, but only if the message
-    // is of its epoch.
+    // `joined` is this node's member, if it has one. `group` is the same member, but only if the
+    // message belongs to the member's epoch.
     const joined = this.groupAt(index, epoch)
     const place = this.#places.get(index)
     const group = epoch === place?.epoch ? joined : undefined
@@ -404,8 +408,8 @@ export class LocalGroups {
     if (place?.is === 'changing' || epoch <= (place?.epoch ?? 0) || raft?.leaderId !== undefined)
       return
     if (epoch <= (this.#recovered.get(index) ?? 0)) return
-    // Another node chose this one for its log. If that log is gone, the message is out of date, and
-    // recovering from nothing would wipe the group.
+    // If another node sent the request, it chose this node for its log. If that log is gone, the
+    // request is out of date, and recovering from nothing would wipe the group.
     if (from !== this.#init.self && (statusOf(place)?.last.index ?? 0) === 0) return
     this.#recovered.set(index, epoch)
     this.#resign(index)
@@ -432,6 +436,7 @@ export class LocalGroups {
     for (let index = 0; index < groupSet.groups; index++) this.#load(index)
   }
 
+  /** Reads from the disk what the node has of a group: a member, remains, or nothing. */
   #load(index: number): void {
     const { disk, counts, damaged } = this.#init
     const keys = groupKeys(index)
@@ -488,8 +493,8 @@ export class LocalGroups {
   }
 
   /**
-   * The values of a key in the other groups. Many groups are too slow to read for each write, so
-   * their values may be a heartbeat old.
+   * The values of a key in this node's other groups. With more than `FEW_GROUPS`, reading all
+   * groups for each write is too slow, so the values come from a cache and may be a heartbeat old.
    */
   #elsewhere(index: number, key: string): Uint8Array[] {
     const { now, options } = this.#init
@@ -519,6 +524,7 @@ export class LocalGroups {
     this.journal.after(this.journal.write([]), then)
   }
 
+  /** Stores this node as the only member of a group, whose log begins at the index `first`. */
   #storeFirstMember(index: number, epoch: number, term: number, first: number): void {
     const member = this.#nonce() + this.#init.self
     this.#storeMember(index, epoch, member, term, {

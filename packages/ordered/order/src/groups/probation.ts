@@ -7,7 +7,7 @@
 // but nothing on a disk shows that the whole disk is a snapshot. So until it hears from a leader, a
 // member also compares candidates, itself included, with the logs of all other members that answer.
 //
-// Each of these waits is short, since the members that have the entries may be gone for good.
+// Each wait of this check is short, since the members that have the entries may be gone for good.
 import type { Millis } from '@halley/basics'
 import type { NodeId } from '@halley/model'
 import type { RaftTimes } from '../raft/leader.ts'

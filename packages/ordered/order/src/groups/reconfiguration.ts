@@ -7,9 +7,9 @@
 //   voter ──no longer wanted──► removed ──► dismissed
 //
 // A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy.
-// A node that does not answer is passed over until it does. Once the members are right, the first
-// of them gets the leadership, unless it is slow, or has handed over to a member with higher
-// limits.
+// A node that does not answer is passed over until it does. Once the voters are the wanted ones,
+// the first of them gets the leadership, unless it is slow, or has handed over to a member with
+// higher limits.
 //
 // No voluntary step lowers the number of failures that the group survives: a node that leaves keeps
 // its vote until it is replaced. A node that merely stops is treated like one that leaves, until
@@ -48,7 +48,7 @@ export interface ReconfigurationInit extends GroupParts {
   /** The member that has handed the leadership to this one, if any. */
   readonly predecessor: MemberId | undefined
   readonly allowances: PeerAllowances
-  /** Tells the node this one's allowances, unless it knows them. It responds if its own differ. */
+  /** Tells a peer this node's allowances, unless it knows them. It responds if its own differ. */
   readonly inform: (node: NodeId) => void
   readonly assignment: Assignment
   /**
@@ -64,12 +64,13 @@ interface Newcomer {
   readonly invitedAt: Millis
   nextInvitationAt: Millis
   member?: MemberId | undefined
-  /** It has answered that it is stopping. */
+  /** The node has answered the invitation by saying that it is stopping. */
   hasDeclined?: boolean
 }
 
 /** A newcomer that has not answered within this time is passed over. */
 const INVITATION_MS = 1_000
+/** The longest pause between two invitations of one node. */
 const LONGEST_INVITATION_MS = 10_000
 
 /**
@@ -88,27 +89,29 @@ export class Reconfiguration {
   readonly #init: ReconfigurationInit
   readonly #newcomers = new Map<NodeId, Newcomer>()
   /**
-   * A late `dismiss` must not hit a member that has become a voter again, so this leader takes none
-   * of these back.
+   * The members that this leader has dismissed. It never takes one of them back, because a delayed
+   * `dismiss` would then remove a voter.
    */
   readonly #dismissed = new Set<MemberId>()
   /** The members' nodes that are stopping, and when each last said so. */
   readonly #stopping = new Map<NodeId, { readonly at: Millis; readonly isExcused: boolean }>()
+  /** The group's preference list. Undefined until the first lookup has ended. */
   #list: readonly NodeId[] | undefined
   #isLookingUp = false
   /** The group's part of the last assignment that this leader has trusted. */
   #assigned: readonly NodeId[] | undefined
   #beats = 0
   /**
-   * The commit index at the last heartbeat, and at the one before. A member that has the log up to
-   * the latter is current.
+   * The commit index at the last heartbeat, and at the one before. A member is `current` if its log
+   * reaches the earlier of the two.
    */
   #commits: [number, number]
   /**
-   * A move of the leadership waits from this time. A review resets it if the members are not right
-   * yet, or if no move is wanted.
+   * When the wait before a move of the leadership began (`STABLE_MS`). A review restarts the wait
+   * if the voters are not the wanted ones yet, or if no move is wanted.
    */
   #calmSince: Millis
+  /** This member's state is damaged, so it is leaving the group (`retire`). */
   #isRetiring = false
   #isContent = false
 
@@ -127,7 +130,8 @@ export class Reconfiguration {
   beat(): void {
     this.#commits = [this.#init.leader.commit, this.#commits[0]]
     this.#beats++
-    // By now such a node counts as silent, or has restarted.
+    // A node that has not repeated `stopping` for an election timeout is forgotten. By then it
+    // counts as silent, or has restarted.
     for (const [node, { at }] of this.#stopping)
       if (this.#init.now() - at > this.#init.options.electionMs) this.#stopping.delete(node)
     this.#lookUp()
@@ -144,8 +148,9 @@ export class Reconfiguration {
       if (!leader.isHandingOver) this.#transferLeadership()
       return
     }
-    // A handover would wait for the disk. So would this member's vote, and the others need a
-    // majority without it.
+    // The disk is stalled, so the leader resigns instead of handing over: a handover would wait for
+    // the disk. This member's vote would wait too, so it resigns only if the others have a majority
+    // without it.
     const canVote = (member: MemberId): boolean =>
       this.#answers(member) && this.#stallOf(member) !== 'disk'
     if (isMajority(leader.members, canVote)) leader.resign(this.#others.filter(canVote))
@@ -156,12 +161,13 @@ export class Reconfiguration {
   }
 
   /**
-   * Something has happened in the group. A change that is in progress does not wait for the next
-   * heartbeat.
+   * Called at each flush of the group. Continues a change of the members that is in progress, so
+   * that its next step need not wait for a heartbeat.
    */
   poke(): void {
     const { members, followers } = this.#init.leader
-    // The leader is no follower, so with this many, some follower is not among the voters.
+    // The leader is a voter but no follower. So if there are as many followers as voters, some
+    // follower is not a voter: it is being added or removed.
     if (members.isForming || followers.size >= members.voters.length) this.#review()
   }
 
@@ -181,18 +187,22 @@ export class Reconfiguration {
     return this.#newcomers.has(node)
   }
 
+  /**
+   * An invited node has created its member, which now gets the log as a follower without a vote.
+   */
   joined(member: MemberId): void {
     const { leader } = this.#init
     const newcomer = this.#newcomers.get(nodeOf(member))
     if (this.#dismissed.has(member) || leader.followers.get(member)?.isLost)
       return this.#dismiss(member)
-    // If the node has another member by now, it reports the first one as vacant, and is invited
-    // again.
+    // A second answer to one invitation is ignored. If the node has another member by now, it will
+    // report the first member as vacant, and be invited again.
     if (newcomer === undefined || newcomer.member !== undefined) return
     newcomer.member = member
     leader.add(member)
   }
 
+  /** The member's node reports that it no longer has this member. */
   vacant(member: MemberId): void {
     const follower = this.#init.leader.followers.get(member)
     if (follower !== undefined) follower.isLost = true
@@ -227,6 +237,7 @@ export class Reconfiguration {
     this.#review()
   }
 
+  /** Whether a stopping voter may go: the others have a majority, or no node can replace it. */
   #mayExcuse(node: NodeId): boolean {
     const { leader, placement } = this.#init
     const voters = leader.members.voters.map(nodeOf)
@@ -257,8 +268,8 @@ export class Reconfiguration {
   }
 
   /**
-   * This member's state is damaged. It leaves the group, and is invited again as a newcomer.
-   * Returns false if it is the only one.
+   * Begins to leave the group, because this member's state is damaged. The node is later invited
+   * again as a newcomer. Returns false if the group has no other voter.
    */
   retire(): boolean {
     if (this.#others.length === 0) return false
@@ -268,8 +279,8 @@ export class Reconfiguration {
   }
 
   /**
-   * An event has failed with this code. Hands over if a voter's node allows more than this one.
-   * Returns whether it does.
+   * Called when an event has failed with this error code. If another voter's node has a higher
+   * limit behind that code, hands the leadership to it and returns true.
    */
   yieldFor(code: string): boolean {
     const { leader, allowances } = this.#init
@@ -285,8 +296,8 @@ export class Reconfiguration {
   }
 
   /**
-   * Whether the other voters lack a majority without this follower, before or after the leader's
-   * removal.
+   * Whether a retiring leader needs this follower in order to leave the group: without it, the
+   * current voters lack a majority before or after the leader's removal.
    */
   needsToRetire(follower: MemberId): boolean {
     const { members } = this.#init.leader
@@ -296,6 +307,7 @@ export class Reconfiguration {
     return isVoter(members, follower) && !isSpared
   }
 
+  /** The voters other than this member, without those that are lost. */
   get #others(): MemberId[] {
     const { leader, member: own } = this.#init
     return leader.members.voters.filter(
@@ -324,8 +336,8 @@ export class Reconfiguration {
     this.#isContent = false
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
     const { voters, isForming } = leader.members
-    // The creator of a group has nobody to hand it to yet, so even a misfit invites the first
-    // members.
+    // A misfit normally leaves the choice of members to another leader. A group with one voter has
+    // nobody to hand over to yet, so even a misfit invites the first members.
     const needsFirstMembers = isForming && voters.length === 1 && this.#init.options.quorum.n > 1
     if (placement.isMisfit() && !this.#isRetiring && !needsFirstMembers)
       return this.#passOnAsMisfit()
@@ -346,16 +358,16 @@ export class Reconfiguration {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
     }
-    // The other members have no majority without this member, and it cannot give a newcomer an
-    // intact snapshot. Another leader can.
+    // A retiring leader is stuck here: the other members have no majority without it, and it cannot
+    // give a newcomer an intact snapshot. Another leader can, so it hands over.
     else if (this.#isRetiring) this.#transferLeadership()
     this.#calmSince = now()
     leader.unquiesce()
   }
 
   /**
-   * A node that has just become the leader may have stale preference lists. Acting on them would
-   * undo what the last leader has done.
+   * Whether this leader may act on the assignment. A node that has just become the leader may have
+   * stale preference lists, and acting on them would undo what the last leader has done.
    */
   get #trustsAssignment(): boolean {
     return this.#beats >= FRESH_BEATS && this.#init.assignment.isSteady
@@ -385,7 +397,8 @@ export class Reconfiguration {
   }
 
   /**
-   * If the first N nodes that answer are all strict (allowances.ts), the next one that is not
+   * Reorders `nodes` so that the group has a member that is not strict (allowances.ts). If the
+   * first N nodes that answer are all strict, the next node that is not strict goes first, and so
    * becomes the leader. It replaces a node of its own zone. Absent nodes stay ahead of it, so that
    * they are still invited.
    */
@@ -414,8 +427,8 @@ export class Reconfiguration {
   }
 
   /**
-   * Whether the node's invitation is no longer awaited. A stop does not wait for nodes that are
-   * down.
+   * Whether the leader has given up waiting for an invited node: the node has declined, or has not
+   * answered in time. While a member is stopping, a node that is down is passed over at once.
    */
   #isPassedOver(node: NodeId): boolean {
     const { placement, now } = this.#init
@@ -437,9 +450,10 @@ export class Reconfiguration {
   }
 
   /**
-   * The members that should vote. Undefined stands for a node that was invited a moment ago.
-   * They are chosen in this order: the first nodes of the list that answer, silent voters that are
-   * expected back, other voters, and leaving voters that are still needed.
+   * The members that should vote. It invites the nodes that have no member yet, and `undefined`
+   * stands for one whose answer is still awaited. Members are chosen in this order: the first nodes
+   * of the list that answer, silent voters that are expected back, other voters, and leaving voters
+   * that are still needed.
    */
   #wanted(list: readonly NodeId[]): (MemberId | undefined)[] {
     const { leader, options } = this.#init
@@ -468,10 +482,10 @@ export class Reconfiguration {
     const isSuccessorMissing = [...invited].some(
       (node) => !staying.some((member) => member && nodeOf(member) === node)
     )
-    // Voters whose nodes have left fill the group up to `size`. While an invited successor is
-    // missing, that is the present size. If the ring has no successor at all, it is the smallest
-    // size that survives as many failures, such as 3 for 4, and a removed node that is down is of
-    // no use.
+    // Voters whose nodes are leaving stay as far as needed to fill the group up to `size`:
+    // - While an invited successor is missing, `size` is the group's present size.
+    // - If there is no successor at all, it is the smallest size that survives as many failures,
+    //   such as 3 for 4. A leaving node that is down is then of no use.
     const size = isSuccessorMissing ? intact.length : 2 * failuresSurvived(intact.length) + 1
     const needed = leaving
       .filter(
@@ -487,7 +501,9 @@ export class Reconfiguration {
   }
 
   /**
-   * The newcomer's member, `undefined` while it is awaited, or nothing if the node is passed over.
+   * Invites a node, or repeats the invitation with backoff. Returns what the node adds to the
+   * wanted members: `[member]` once it has joined, `[undefined]` while its answer is awaited, and
+   * `[]` if it is passed over.
    */
   #invite(node: NodeId): (MemberId | undefined)[] {
     const { leader, now, send } = this.#init
@@ -521,8 +537,9 @@ export class Reconfiguration {
   }
 
   /**
-   * On an open network, a voter that has missed a change believes a new voter only if a witness
-   * names it (witnesses.ts). Should the leader be lost, the former member may be the only one.
+   * Whether a former member must not be dismissed yet. On an open network, a voter that has missed
+   * a change believes a new voter only if a witness names it (witnesses.ts). If the leader is lost,
+   * the former member may be the only such witness.
    */
   #isNeededAsWitness(former: MemberId): boolean {
     const { leader, mayExport } = this.#init
@@ -549,9 +566,10 @@ export class Reconfiguration {
   }
 
   /**
-   * This node's N is not the cluster's, so another leader has to decide on the members. The voters
-   * get the leadership in turn, because the others may be misfits too. All may be, so each lets the
-   * group serve for a while first.
+   * Hands the leadership to the next voter, because this node's N is not the cluster's and another
+   * leader has to decide on the members. The voters get it in turn, because they may be misfits
+   * too. In case all are, a leader that got the leadership this way first lets the group serve for
+   * `STABLE_MS`.
    */
   #passOnAsMisfit(): void {
     const { leader, member: own, predecessor, now } = this.#init
@@ -612,5 +630,5 @@ export class Reconfiguration {
   }
 }
 
-/** Far more than one term sees, unless a hostile node invents members. */
+/** The most entries of `#dismissed`. Only a hostile node that invents members can fill it. */
 const DISMISSED_MEMBERS = 10_000

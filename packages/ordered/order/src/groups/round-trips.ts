@@ -14,7 +14,7 @@ const LONGEST_ELECTION = 5
 /** A slow node is measured again this often. */
 const MEASURE_MS = 5_000
 
-/** 0 if it is not known. */
+/** The latest round-trip time to the node, or 0 if none was measured. */
 function roundTripTo({ samples }: ClusterClocks, node: NodeId): Millis {
   const sample = samples.get(node)
   return sample === undefined ? 0 : sample.heardAt - sample.askedAt

@@ -18,7 +18,7 @@ import type { LocalGroups } from './local-groups.ts'
 export interface StoppingInit extends Pick<NodeParts, 'options' | 'placement' | 'now'> {
   readonly groups: () => LocalGroups | undefined
   readonly send: Send
-  /** The node may stop. `left` groups still need it, if the time has run out. */
+  /** Called when the node may stop. `left`: the groups that still need it, if time has run out. */
   readonly done: (left: number) => void
 }
 
@@ -28,7 +28,7 @@ export class Stopping {
   readonly #until: Millis
   /** The preference list of each group, or undefined while it is looked up. */
   readonly #lists = new Map<number, readonly NodeId[] | undefined>()
-  /** The term in which each group has excused this node. A later leader does not know of that. */
+  /** The term in which each group has excused this node. The excuse ends with that term. */
   readonly #excusedIn = new Map<number, number>()
   #askAt: Millis = 0
   #isDone = false
@@ -70,7 +70,7 @@ export class Stopping {
     if (leader !== undefined) this.#init.send(leader, { type: 'stopping', group, epoch })
   }
 
-  /** Whether the group may lose its majority with this node, and waiting can prevent that. */
+  /** Whether the group may lose its majority if this node stops, and waiting can prevent that. */
   #isNeededBy(group: number): boolean {
     const { placement, options } = this.#init
     const groups = this.#init.groups()
@@ -83,8 +83,8 @@ export class Stopping {
     const isSpare = (node: NodeId): boolean => !voters.includes(node) && !placement.isDown?.(node)
     if (this.#listOf(group)?.some(isSpare) === false) return false
     if (this.#leaderOf(group) !== undefined) return true
-    // A voter waits for an election as long as a request would. A former member waits briefly for
-    // its dismissal, which a witness does not get.
+    // The group has no leader. A voter waits for an election as long as a request would. A former
+    // member waits only briefly for its dismissal, since none comes if it is kept as a witness.
     return (
       groups.leaderlessMs(group) <
       (isVoter(members, raft.id) ? options.requestTimeoutMs : options.electionMs)

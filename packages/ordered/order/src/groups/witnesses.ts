@@ -2,17 +2,19 @@
 // any node could otherwise pose as a leader. It could then overwrite the members' logs, and answer
 // the nodes of clients.
 //
-// A member believes its group's voters, and while it hears a leader nobody else. All other cases
-// are decided by the witnesses: the other nodes of the group's preference list that have a member.
-// A node is believed if at least as many witnesses name it, as a voter or the leader, as do not.
+// A member believes its group's voters. While it hears a leader, it believes nobody else. All other
+// cases are decided by the witnesses: the other nodes of the group's preference list that have a
+// member. A witness "names" the nodes that it knows as voters or as the leader. A node is believed
+// if at least as many witnesses name it as object to it by not naming it.
 //
 // A witness without a leader may be a former member, so it objects only for as long as an election
-// takes. But while any node has a member, some witness has to name the sender, since a real leader
-// has followers. A message that arrives before the verdict is dropped, and its sender retries.
+// takes. Even so, while any node has a member, some witness has to name the sender, since a real
+// leader has followers. A message that arrives before the verdict is dropped, and its sender
+// retries.
 //
 // If no witness has a member, the group is new, or all its members are down. Then only its creator
 // is believed, or a node on its preference list. For ten minutes after this node has first learned
-// of the groups, it takes any node for a possible creator (../order.ts).
+// of the groups, it accepts any node as a possible creator (../order.ts).
 import { LruMap, type Millis } from '@halley/basics'
 import { type NodeId, TRANSITION_MS } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
@@ -26,8 +28,8 @@ export interface WitnessesInit extends Pick<NodeParts, 'self' | 'now'> {
   /** This node's member of the group, if it has one. */
   readonly memberOf: (group: number) => Raft | undefined
   /**
-   * Whether the node may have created the groups, and so be their only member, however far it is
-   * from them.
+   * Whether the node may have created the groups. The creator is at first their only member, even
+   * if it is on no group's preference list.
    */
   readonly mayBeCreator: (node: NodeId) => boolean
   /** Asks the node for its status in the group. */
@@ -49,6 +51,7 @@ interface Witness {
   leaderlessSince?: Millis | undefined
 }
 
+/** What this node has found out from the witnesses of one group. */
 interface Inquiry {
   usedAt: Millis
   list: readonly NodeId[] | undefined
@@ -61,10 +64,10 @@ interface Inquiry {
  */
 const INQUIRY_MS = 30_000
 
-/** Nodes that are believed in one group: more than any has members. */
+/** The most nodes that are believed in one group. No group has that many members. */
 const BELIEVED = 64
 
-/** The most pairs of a group and such a node that are remembered. */
+/** The most entries of `#namedAt`. */
 const SENDERS = 4_096
 
 export class Witnesses {
@@ -86,6 +89,7 @@ export class Witnesses {
     this.#init = init
   }
 
+  /** Whether the node may speak for the group. If that is not known yet, it asks the witnesses. */
   believes(group: number, node: NodeId): boolean {
     const { memberOf, now } = this.#init
     const member = memberOf(group)
@@ -108,8 +112,8 @@ export class Witnesses {
   }
 
   /**
-   * Whether the node is a member of the group, or lately was. Unlike `believes`, this takes no
-   * distant node's word for a group whose members are all down.
+   * Whether the node is a member of the group, or lately was. It is stricter than `believes` when
+   * all members are down: the node must then be on the preference list, or be named by a witness.
    */
   wasMember(group: number, node: NodeId): boolean {
     const { memberOf, now } = this.#init
@@ -125,8 +129,8 @@ export class Witnesses {
   }
 
   /**
-   * A node that is believed has said that it leads the group. Nodes that are no longer its members
-   * are no longer believed.
+   * A believed node has said that it leads the group. From now on, only that leader and the voters
+   * in its status are believed.
    */
   led(group: number, leader: NodeId, status: GroupStatus): void {
     const believed = new LruMap<NodeId, Millis>(BELIEVED)
@@ -135,7 +139,7 @@ export class Witnesses {
     this.#believed.set(group, believed)
   }
 
-  /** A node has told its status. */
+  /** Records a witness's answer. */
   heard(group: number, node: NodeId, status: GroupStatus | undefined): void {
     const { now, options } = this.#init
     const witness = this.#inquiries.get(group)?.witnesses.get(node)

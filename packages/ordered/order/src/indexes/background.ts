@@ -4,8 +4,8 @@
 import type { Millis } from '@halley/basics'
 
 /**
- * Takes one step. If it has appended an entry, it calls `committed` afterwards, unless its term
- * ends.
+ * Takes one step of the work. If it returns `appended`, it calls `committed` once its log entry is
+ * committed, unless the leader's term ends first.
  */
 export type Job = (committed: () => void) => 'appended' | 'later' | 'done'
 
@@ -21,8 +21,8 @@ export class Background {
   readonly #now: () => Millis
   readonly #jobs = new Set<Job>()
   /**
-   * Jobs whose last step is not committed. One whose term has ended is asked again after a while,
-   * and then says that it is done.
+   * The jobs whose last step is not committed, and when each is called again regardless. A job
+   * whose term has ended never calls `committed`, but returns `done` when it is called again.
    */
   readonly #waiting = new Map<Job, Millis>()
   #nextAt: Millis = 0

@@ -3,8 +3,8 @@
 // fields that the query's code does not know, or a value of the wrong type.
 //
 // The log entry that changes an instance also changes the counts. Instances that are older than the
-// census are counted by the scan that builds the index (group-indexes.ts). A stored index may be
-// ahead of its census, which then begins again.
+// census are counted by the scan that builds the index (group-indexes.ts). If a stored index has no
+// census, or a damaged or outdated one, only the census begins again (`resume`).
 
 import { INDEX_TYPES, type IndexType, type KeyTypes } from '@halley/class-model'
 import { type ClassVersion, parseStub, type Sibling, textKey, under } from '@halley/model'
@@ -13,8 +13,9 @@ import type { View } from '../objects/view.ts'
 import { CENSUS, CENSUS_COUNT, CENSUS_HEAD, type CensusHead, COUNTS, INDEX_KEYS } from './format.ts'
 
 /**
- * What is counted together: `VERSION HASH TYPES`. The types are a character for each field of the
- * key, which is the type's position in INDEX_TYPES, or `-` for null.
+ * The instances of one kind are counted together. A kind is the text `VERSION HASH TYPES`. TYPES
+ * has one character for each field of the key: the position of the value's type in INDEX_TYPES, or
+ * `-` for null.
  */
 type Kind = string
 
@@ -57,7 +58,7 @@ export class Census {
     })
   }
 
-  /** How many instances have a value of another type in their key. */
+  /** How many instances have a value in their key whose type is not the declared one. */
   mistyped(declared: KeyTypes): number {
     let instances = 0
     for (const [kind, count] of this.#counts) {
@@ -69,6 +70,7 @@ export class Census {
     return instances
   }
 
+  /** Whether the scan has passed this instance, so that its changes have to be counted. */
   covers(id: string): boolean {
     return this.#head.isComplete || textKey(id) <= this.#head.cursor
   }
@@ -90,7 +92,10 @@ export class Census {
     return [this.advance(head.isComplete ? undefined : head.cursor)]
   }
 
-  /** Notes how far the scan is. @param cursor undefined at its end */
+  /**
+   * Records how far the scan has got, and returns the change that stores this.
+   * @param cursor undefined once the scan has ended
+   */
   advance(cursor: string | undefined): Change {
     this.#head = { term: this.#head.term, cursor: cursor ?? '', isComplete: cursor === undefined }
     return [this.#start + CENSUS, CENSUS_HEAD.encode(this.#head)]

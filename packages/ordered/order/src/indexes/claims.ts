@@ -9,9 +9,9 @@
 //       │          └────► a lower group claims it ─────► withdrawn: ask until no group claims it
 //       └────────────────────────────────────────────────────┘
 //
-// Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never
-// withdraws, so one rival gets through. Nothing is stored: a claim ends with its term, and so does
-// its event.
+// "Higher" and "lower" compare the numbers of the groups. Of two rivals, the later one to announce
+// sees the other's claim or entry. The lowest group never withdraws, so one rival gets through.
+// Nothing is stored: a claim ends with its term, and so does its event.
 //
 // Why two events cannot both commit a key: the event that announced later has asked the other
 // event's group, and a confirmed leader has responded. If that leader made the earlier claim, it
@@ -36,7 +36,7 @@ import type { IndexAnswer, RivalsQuestion } from './format.ts'
 /** The keys that an event adds to one unique index. */
 export interface NewKeys {
   readonly id: string
-  /** For messages. */
+  /** The index's name, for error messages. */
   readonly name: string
   readonly fields: readonly string[]
   readonly keys: readonly string[]
@@ -85,8 +85,8 @@ export class Claims {
   }
 
   /**
-   * `decided` is called in a later step. The event may then commit, unless the claim has a
-   * `failure`. `release` has to follow.
+   * Begins a claim to the keys. `decided` is called in a later step. The event may then commit,
+   * unless the claim has a `failure`. The caller must call `release` in either case.
    */
   make(indexes: readonly NewKeys[], decided: () => void): Claim {
     const names = new Set(namesOf(indexes))
@@ -95,7 +95,8 @@ export class Claims {
     // keep the lowest group from ever winning.
     if (!names.values().some((name) => this.#wanted.of(name) > 0)) this.#announce(claim)
     for (const name of names) this.#wanted.add(name, 1)
-    // The client's node must still be waiting when the claim is given up.
+    // A claim is given up after half the request timeout, so that the client's node is still
+    // waiting and learns of the failure.
     const cancel = this.#later(this.#init.options.requestTimeoutMs / 2, () =>
       this.#decide(claim, undecided(claim))
     )
@@ -175,7 +176,9 @@ export class Claims {
   }
 }
 
-/** Whether the claim is to all these keys. A deploy may add a unique index while an event waits. */
+/**
+ * Whether the claim includes all these keys. A deploy may add a unique index while an event waits.
+ */
 export function covers({ names }: Claim, indexes: readonly NewKeys[]): boolean {
   return namesOf(indexes).every((name) => names.has(name))
 }
@@ -185,8 +188,8 @@ function namesOf(indexes: readonly NewKeys[]): string[] {
 }
 
 /**
- * The caller may be any visitor, so a refusal names neither the other instance nor the key, which
- * the method may have computed.
+ * The failure with which an answer ends the claim, if any. The caller may be any visitor, so the
+ * message names neither the other instance nor the key, which the method may have computed.
  */
 function refusalIn(answer: IndexAnswer | Failure, { name, fields }: NewKeys): Failure | undefined {
   const details = { index: name }
@@ -208,7 +211,8 @@ function obstacleIn(answer: IndexAnswer | Failure): string | undefined {
 }
 
 /**
- * The failure is BUSY whatever the obstacle, because clients, rooms and the outbox all retry that.
+ * The failure of a claim that ends without a decision. Its code is BUSY whatever the obstacle,
+ * because clients, rooms and the outbox all retry that code.
  */
 function undecided({ indexes, obstacle }: Claim): Failure {
   const names = indexes.map(({ name }) => name).join(', ')

@@ -49,9 +49,10 @@ export function askAllGroups(
     })
   }
 
-  // Asks the leader of the first group about all of them. It then asks again about the groups for
-  // which that node could not answer (`missed`), and those that a count has not finished (`rest`).
-  // The first of the latter continues after the position `resume`.
+  // Asks the leader of the first group about all of `groups`. The answer may lead to further
+  // requests: one for each group that this leader could not answer for (`missed`), and one for the
+  // groups that a count has not finished (`rest`). The first group of `rest` continues after the
+  // position `resume`.
   const ask = (groups: readonly number[], resume?: string): void => {
     const own =
       question.op === 'watch'
@@ -66,7 +67,7 @@ export function askAllGroups(
         cancels.delete(cancel)
         urgent -= Number(isUrgent)
         if (question.op === 'status' && isRefusal(outcome)) {
-          // A leader refuses a request for its first group.
+          // A refusal is only about the request's first group, so the others are asked one by one.
           refused.push(groups[0] as number)
           for (const group of groups.slice(1)) ask([group])
           return endIfAnswered()

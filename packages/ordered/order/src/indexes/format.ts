@@ -93,6 +93,7 @@ export const HEAD = stored(
     /** The epoch and the term of the last leader that has maintained the index. */
     epoch: whole(),
     term: whole(),
+    /** How many instances the build has read. */
     scanned: whole(),
     state: oneOf(['building', 'ready', 'dropped']),
     /** The build has read the instances up to this id, in UTF-8 bytes. */
@@ -199,8 +200,8 @@ export type TermCheck = TypeOf<typeof TERM_CHECK>
 export const TERM_CHECKS = list(TERM_CHECK, 2 * MAX_GROUPS)
 
 /**
- * Asks a node about several groups, which it is thought to lead. It is routed by the first. A watch
- * has only their stamps, in turn.
+ * Asks a node about several groups, which it is thought to lead. The request is routed to the
+ * leader of the first group. A watch carries only the stamps of these groups, in the same order.
  */
 export const INDEX_REQUEST = merged(
   struct({
@@ -210,8 +211,8 @@ export const INDEX_REQUEST = merged(
       'the groups are wrong'
     ),
     /**
-     * The terms in which the asking node's own members of these groups were, after the query had
-     * begun.
+     * The terms of the asking node's own members of these groups, read after the query had begun.
+     * They help the leader to confirm its leadership (server.ts).
      */
     terms: TERM_CHECKS
   }),

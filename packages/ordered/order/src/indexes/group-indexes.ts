@@ -89,19 +89,20 @@ export interface Slot {
   totals: IndexTotals
   readonly indexer: Indexer
   /**
-   * Counts the instances by version (census.ts). It is never ahead of the build, and ends with it,
-   * unless the stored index was ahead.
+   * Counts the instances by version (census.ts). It normally advances and ends with the build. It
+   * is behind the build if it had to begin again for a stored index, and is never ahead.
    */
   readonly census: Census
-  /** The index of the last log entry that may have changed it. */
+  /** The index of the last log entry that may have changed this slot. */
   stamp: number
+  /** Why the build cannot continue, if storage is full. */
   stalled?: string | undefined
   /**
-   * Cache of the entries of the last two states. A call's new state is indexed twice, and is then
-   * the former state of the next call.
+   * Cache of the entries of the last two versions that were indexed. A call's new version is
+   * indexed twice (`check` and `update`), and is then the former version of the next call.
    */
   readonly recent: [Sibling, Indexed][]
-  /** Cache of the first entries of recent spans (`page`). `isWhole`: the span has no others. */
+  /** Cache of the first entries of recent spans (`page`). `isWhole`: these are all that it has. */
   readonly pages: LruMap<
     string,
     { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }
@@ -113,7 +114,7 @@ export interface Slot {
  * can take it.
  */
 interface Checked {
-  /** In bytes. */
+  /** By how many bytes the indexes grow. */
   readonly growth: number
   /**
    * The keys that it adds to unique indexes. The write has to claim them first, which asks all
@@ -127,8 +128,8 @@ interface Checked {
 const UNCHANGED: Checked = { growth: 0, newKeys: [] }
 
 /**
- * The keys that a write may change besides entries: the totals of the index, and two counts of its
- * census.
+ * How many keys a write may change besides the entries: the totals of the index, and two counts of
+ * its census.
  */
 const COUNTS_CHANGED = 3
 
@@ -230,8 +231,8 @@ export class GroupIndexes {
   }
 
   /**
-   * The key of an expired instance is free only once the instance is removed, because the next
-   * leader's clock may be behind.
+   * Removes the instance of an entry if it has expired, and returns whether it is gone. Its key is
+   * free only once it is removed, because the next leader's clock may be behind.
    */
   #removeIfExpired({ head, totals }: Slot, entry: Pair): boolean {
     const { store } = this.#init
@@ -307,11 +308,12 @@ export class GroupIndexes {
   }
 
   /**
-   * What a draft does to the indexes, or why they cannot take it.
+   * Returns what a draft does to the indexes, or why they cannot take it.
+   *
    * Only a change by the instance's own code is refused, and only if the indexes could hold the
    * instance before. Otherwise an index could keep an instance from being imported, upgraded or
-   * repaired. A call that upgrades the instance may be refused, because the sweep upgrades it
-   * anyway.
+   * repaired. A call that upgrades its instance may still be refused, because the sweep of the
+   * class (classes/src/classes/sweep.ts) upgrades that instance anyway.
    *
    * @param upgradedState the state between an upgrade and the rest of its event
    */
@@ -356,7 +358,8 @@ export class GroupIndexes {
   }
 
   /**
-   * Only the catalog has the name of an index, and this node's copy may be older than the index.
+   * Describes an index for error messages. Only the catalog has the name of an index, and this
+   * node's copy may be older than the index. The id then stands in for the name.
    */
   #described({ head: { id, definition } }: Slot): Omit<NewKeys, 'keys'> {
     const declared = [...(this.#catalog?.indexes.get(id)?.declared.values() ?? [])]
@@ -433,12 +436,18 @@ export class GroupIndexes {
     return headChange({ ...slot, head: { ...slot.head, definition: { key: ['-'] }, cursor: '' } })
   }
 
+  /**
+   * Gives the slot a new stamp, which ends the watches of its index and outdates its cached pages.
+   */
   #touch(slot: Slot): void {
     slot.stamp = this.#init.log.last.index + 1
     this.#init.indexing.changed(slot.head.id)
   }
 
-  /** @param totals undefined if the index stays as it is */
+  /**
+   * Gives the slot its new totals, and adds the change that stores them to `changes`.
+   * @param totals undefined if the index stays as it is
+   */
   #commit(changes: Change[], slot: Slot, totals: IndexTotals | undefined): void {
     if (totals === undefined) return
     const former = slot.totals
@@ -454,7 +463,7 @@ export class GroupIndexes {
     changes.push([INDEX_KEYS.content + slot.name + TOTALS, INDEX_TOTALS.encode(totals)])
   }
 
-  /** Undefined if they are damaged. */
+  /** The stored totals of a slot. Undefined if they are damaged. */
   #totalsOf(name: string): IndexTotals | undefined {
     const bytes = this.#init.store.view.read(INDEX_KEYS.content + name + TOTALS)
     return bytes === undefined ? NO_INDEX_TOTALS : INDEX_TOTALS.tryDecode(bytes)
@@ -466,12 +475,14 @@ export class GroupIndexes {
     return this.#byId.values().find(({ census }) => !census.isComplete)
   }
 
+  /** Starts the background job that sweeps dropped slots and builds new ones, if one is needed. */
   #work(): void {
     const { indexing, hasRoom, leader, store } = this.#init
     if (this.#isWorking || (this.#dropped.size === 0 && this.#building === undefined)) return
     this.#isWorking = true
     indexing.background.add((committed) => {
-      // A step must see all that precedes its entry.
+      // A step must see all changes that precede its own entry, so the open entry is appended
+      // first.
       if (!this.#isOver) store.seal()
       const [[dropped], building] = [this.#dropped, this.#building]
       this.#isWorking = !this.#isOver && (dropped ?? building) !== undefined
@@ -561,7 +572,7 @@ function instancesAfter(className: string, id: string): Span {
   return { after: start + id, before: under(start).before }
 }
 
-/** A quick test, which may miss versions with the same entries. */
+/** Whether two versions have the same entries. It is a quick test, which may wrongly say no. */
 function isSame({ indexer }: Slot, a: Sibling | undefined, b: Sibling | undefined): boolean {
   if (a === undefined || b === undefined || a.expiresAt !== b.expiresAt) return false
   return a.code?.hash === b.code?.hash && indexer.fields.isSame(a.state, b.state)
@@ -582,6 +593,7 @@ function keysAdded({ head }: Slot, is: Indexed, earlier: readonly Indexed[]): st
     .flatMap((position) => uniqueKeyAt(head.definition, position) ?? [])
 }
 
+/** Why the entries of an instance in all its indexes together exceed the limits, if they do. */
 function sumFailure(
   slots: readonly Slot[],
   id: string,
@@ -597,7 +609,10 @@ function sumFailure(
   return `it would have ${entries} entries with ${bytes} bytes in all indexes; at most ${allEntries} with ${allEntriesBytes} bytes are allowed`
 }
 
-/** A field without a declared type keeps the one that it has. */
+/**
+ * Why a new key has a wrong type, if it has. A field must have its declared type. A field without
+ * one must keep the type that it had before.
+ */
 function typeFailure(
   { head }: Slot,
   was: Indexed,
@@ -614,8 +629,8 @@ function typeFailure(
 }
 
 /**
- * Adds the changes from one set of entries to another. Returns the totals after them, or undefined
- * if there are none.
+ * Adds to `changes` what turns an instance's entries `was` into `is`. Returns the totals after
+ * that, or undefined if nothing changes.
  */
 function difference(
   changes: Change[],

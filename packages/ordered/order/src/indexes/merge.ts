@@ -13,7 +13,7 @@ import {
 /** A page ends early at this size, so that it fits into the value that a query function gets. */
 const PAGE_BYTES = 512 * 1024
 
-/** Instances that a status names as not indexed. */
+/** The most instances that a status names as not indexed. */
 export const NAMED_FAILURES = 20
 
 export type Page = Pick<PartialAnswer, 'entries' | 'hasMore'>
@@ -40,8 +40,8 @@ export function mergeResults(
 }
 
 /**
- * A node that has cut its page off may have further entries right after its last one. So the merged
- * page ends at the first such entry.
+ * Merges the pages of several nodes. A node that has cut its page off may have further entries
+ * right after its last one. So the merged page must not go beyond the last entry of such a page.
  */
 function mergePages(pages: readonly Page[], reverse: boolean, limit: number): Page {
   const lists = pages.map(({ entries }) => entries)

@@ -31,10 +31,10 @@ type ReadySource = Source & { readonly slot: Slot }
 /** An unfinished count also says where it continues. */
 type Answer = PartialAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>>
 
-/** A count lets other work run once it has read this many entries, before the next group. */
+/** After this many entries, a count stops before the next group, so that other work can run. */
 const COUNT_SOFT_LIMIT = 4_000
 
-/** At this many, it stops even within a group. */
+/** After this many entries, a count stops even within a group. */
 const COUNT_HARD_LIMIT = 16_000
 
 const EVERYTHING: Span = { after: '', before: '\xff' }
@@ -218,7 +218,10 @@ function countEntries(
   return { count }
 }
 
-/** The types come from another node, so the list may be longer than the key. */
+/**
+ * Whether an entry's key has these types. They come from another node, so the list may be longer
+ * than the key, which counts as no.
+ */
 function hasTypes(position: string, types: KeyTypes): boolean {
   return unlessInvalid(() => mistypedField(position, types) === undefined) ?? false
 }

@@ -5,11 +5,12 @@
 //           ──► wait until what was read is committed ──► answer
 //
 // So the node must first confirm that it still leads the groups. Raft does that with a round of
-// heartbeats (section 6.4 of Ongaro's dissertation). But any proof will do that a majority was in
-// the leader's term after the query had begun, since no later leader can have been elected by then.
-// A request therefore names the terms of its sender's own members, which with three voters is
-// enough. For the other groups, this node asks each voter's node once. That wakes no quiescent
-// group. Requests that arrive together share the round.
+// heartbeats (section 6.4 of Ongaro's dissertation). But it is enough to show in any way that a
+// majority was in the leader's term after the query had begun, since no later leader can have been
+// elected by then. A request therefore names the terms of its sender's own members. With three
+// voters, that member and the leader are a majority. For the groups that are not confirmed this
+// way, this node asks each voter's node once, in a "round". A round wakes no quiescent group.
+// Requests that arrive together share one.
 //
 // A request is routed by its first group, and gets NOT_HERE unless this node serves that one. Other
 // groups that it does not serve are reported as `missed`. A slot is one group's part of an index,
@@ -49,6 +50,7 @@ interface Led {
   readonly isConfirmed: boolean
 }
 
+/** A request that is not answered yet. `until` is when its wait for a commit or a change ends. */
 interface Asker {
   readonly request: IndexRequest
   readonly reply: (result: Result) => void
@@ -66,8 +68,9 @@ interface Round {
   readonly asked: Map<NodeId, TermCheck[]>
 }
 
-/** Requests that may wait for a round or a commit, and watches. */
+/** The most requests that may wait for a round or a commit. */
 const ASKERS = 2_000
+/** The most watches that may be open. */
 const WATCHES = 20_000
 
 const BUSY: Failure = {
@@ -78,10 +81,12 @@ const BUSY: Failure = {
 
 export class IndexServer {
   readonly #init: IndexServerInit
+  /** The requests that wait for the next `flush` to begin their round. */
   #arrived: Asker[] = []
   readonly #rounds = new Map<number, Round>()
+  /** The requests that were read, and wait until what they have read is committed. */
   readonly #uncommitted = new Set<Asker>()
-  /** In the order of their ends, and by the id of their index. */
+  /** The open watches, in the order in which they time out. `#watchesById` has them by index. */
   readonly #watches = new Set<Asker>()
   readonly #watchesById = new Map<string, Set<Asker>>()
   /** The watched indexes that have changed in this step. */
@@ -225,6 +230,7 @@ export class IndexServer {
       send(node, { type: 'confirm', group: 0, epoch: 0, round: number, checks })
   }
 
+  /** Whether this node has the member that the check names, in that epoch and term. */
   #holds({ group, epoch, term, nonce }: TermCheck): boolean {
     const groups = this.#init.groups()
     const raft = groups?.groupOf(group)?.raft
@@ -318,6 +324,7 @@ export class IndexServer {
   }
 }
 
+/** Counts a member's confirmation. A group leaves `open` once a majority has confirmed it. */
 function agree({ open }: Round, group: number, member: MemberId): void {
   const tally = open.get(group)
   if (tally === undefined) return

@@ -14,7 +14,7 @@ import { addRemovals, type Change } from '../disk/journal.ts'
 import { ATTACHMENT, KEYS, MARK, TOTALS } from './format.ts'
 import type { Readable, View } from './view.ts'
 
-/** In front of a table's letter, this names its totals. They sort before all tables. */
+/** The totals of a table are stored under this byte and the table's letter, before all tables. */
 const TOTALS_OF = '\0'
 
 /** What the format of an attachment adds to its value. */
@@ -66,8 +66,9 @@ export interface Attaching {
 }
 
 /**
- * What it takes to change the attachments of a life. A damaged value can be replaced.
- * @throws Damaged if the totals are
+ * The changes to the group's state that apply `attached` to a life. A damaged value can be
+ * replaced.
+ * @throws Damaged if a table's totals are damaged
  */
 export function attach(view: View, born: string, attached: readonly AttachmentChange[]): Attaching {
   const start = KEYS.attached + lifeKey(born)
@@ -101,7 +102,7 @@ export function garbageMark(born: string): Change {
   return [KEYS.garbage + lifeKey(born), MARK]
 }
 
-/** The next entry that removes garbage. Undefined if there is none. */
+/** The changes of the next log entry that removes garbage. Undefined if there is no garbage. */
 export function nextSweep(view: View): Change[] | undefined {
   for (const [mark] of view.scan(under(KEYS.garbage))) {
     const start = KEYS.attached + mark.slice(KEYS.garbage.length)

@@ -1,7 +1,7 @@
 // A consistent snapshot, which the API and the names here call a cut, is the state of all groups as
-// of one moment, for exports and backups. It is consistent because each message that its sender has
-// sent is either still in the outbox or has taken effect, and no other message has. The operator's
-// node takes all groups through these steps together:
+// of one moment, for exports and backups. It is consistent in its messages: each one that an object
+// had sent by then is either still in the outbox or has taken effect, and no message that was sent
+// later has taken effect. The operator's node takes all groups through these steps together:
 //
 //   paused   the group delivers no message, and records no answer to one
 //   marked   the moment of the snapshot. From now on, the entry that first changes a key also saves
@@ -47,7 +47,9 @@ const PRESERVED = new Set<string>([
  */
 const [PRESENT, ABSENT] = [0, 1]
 
-/** With more snapshots, the one whose lease ends first is given up. */
+/**
+ * The most snapshots that a group keeps. A further one displaces the one whose lease ends first.
+ */
 const CUTS = 4
 
 /**
@@ -71,10 +73,11 @@ export class ConsistentSnapshots {
   readonly #afterCommit: (task: () => void) => void
   readonly #leases = new Map<string, Lease>()
   /**
-   * Entries that may have ended a pause, and are not committed. The next leader may not have them.
+   * The number of uncommitted entries that may have ended a pause. The group stays paused until
+   * they are committed, because the next leader may not have them.
    */
   #uncommitted = 0
-  /** Spares each heartbeat a scan of the state. */
+  /** False if the state is known to have no saved values, which spares each heartbeat a scan. */
   #mayHaveSaved = true
 
   constructor(store: State, afterCommit: (task: () => void) => void) {
@@ -99,8 +102,10 @@ export class ConsistentSnapshots {
   }
 
   /**
-   * Returns whether the group had the snapshot before, or the group's revision if the step raises
-   * it.
+   * Takes a snapshot to a step and renews its lease. A lease of 0 ends the snapshot. Returns
+   * whether the group had the snapshot before. The special step that raises revisions (see the
+   * header) returns the group's revision instead.
+   * @param isStranger the asking node is neither a voter nor trusted like one
    */
   advance({ cut, step, leaseMs }: FieldsOf<'step'>, isStranger: boolean): boolean | number {
     if (step === 'paused' && leaseMs === 0)
@@ -121,8 +126,8 @@ export class ConsistentSnapshots {
   }
 
   /**
-   * What an entry with these changes has to save. A snapshot for which the entry has no room is
-   * given up.
+   * The further changes with which a log entry saves the former values of the keys that it changes.
+   * If the entry has no room for them, the snapshot is given up.
    */
   preserve(changes: readonly Change[]): readonly Change[] {
     if (this.#leases.size === 0) return []
@@ -157,7 +162,7 @@ export class ConsistentSnapshots {
 
   /**
    * Ends the snapshots whose leases are over, and removes some values that were saved for ended
-   * ones. Returns how many.
+   * snapshots. Returns how many values it has removed.
    */
   sweep(): number {
     const { view, age } = this.#store
@@ -233,9 +238,9 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
 }
 
 /**
- * What a change of `key` does to its saved value under `name`, if anything. A key that is absent
- * both then and now needs none. So a snapshot never saves more than the keys of that moment and
- * those of the present, however long it is kept while keys come and go.
+ * The change to the saved value (under `name`) that a change of `key` needs, if any. A key that is
+ * absent both at the snapshot and now needs no saved value. So a snapshot never saves more than the
+ * keys of that moment and those of the present, however long it is kept while keys come and go.
  */
 function changeOfSaved(
   view: Readable,
@@ -254,13 +259,13 @@ function isMarked(step: Lease['step']): boolean {
   return step === 'marked' || step === 'kept'
 }
 
-/** A value that is damaged at this member is not copied to the others. */
+/** Encodes a former value. One that is damaged at this member is saved as `LOST`, not copied. */
 function wrap(value: Uint8Array | undefined): Uint8Array {
   if (value === undefined) return Uint8Array.of(ABSENT)
   return Buffer.concat([Uint8Array.of(PRESENT), isLocalDamage(value) ? LOST : value])
 }
 
-/** A saved value that is damaged stays as it is, so that no format can read it. */
+/** The inverse of `wrap`. A damaged saved value is returned as it is, so no format can read it. */
 function unwrap(saved: Uint8Array): Uint8Array | undefined {
   return saved[0] === ABSENT ? undefined : saved[0] === PRESENT ? saved.subarray(1) : saved
 }

@@ -94,7 +94,7 @@ export class Deduplicator {
     return undefined
   }
 
-  /** An earlier attempt at the request is in progress. */
+  /** Submits the request again once `earlier`, another attempt at it, has ended. */
   #submitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
     if (earlier.waiting.length >= WAITING_ATTEMPTS)
       return this.#parts.requesters.fail(requester, REPEATED)
@@ -113,8 +113,8 @@ export class Deduplicator {
    * one place among the held responses, or a few hundred requests would fill them all.
    */
   #repeat(requester: Requester, { names }: IdentifiedRequest, response: ClientResponse): void {
-    // The outcome is part of the name: an attempt that was too old to run may be followed by one
-    // that has run, and whose entry comes later.
+    // Retries share a place only if their outcome is the same. An attempt that was too old to run
+    // may be followed by one that has run, and whose entry comes later in the log.
     const name = JSON.stringify([names, response.ok || response.failure.code])
     const repeats = this.#repeats.get(name) ?? []
     if (repeats.length >= WAITING_ATTEMPTS) return this.#parts.requesters.fail(requester, REPEATED)
@@ -142,7 +142,8 @@ export class Deduplicator {
   }
 
   #beginIdentified(run: Run, { request, attempt: { ttlMs } }: IdentifiedRequest): void {
-    // The origin's clock may differ from the group's.
+    // The expiry is computed again from the lifetime, since the origin's clock may differ from the
+    // group's.
     if (request.op === 'put' && 'expiresAt' in request && ttlMs !== undefined)
       run.request = { ...request, expiresAt: this.#parts.store.time + ttlMs }
     run.begin()

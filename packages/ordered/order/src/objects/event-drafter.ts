@@ -7,7 +7,8 @@
 //               the draft
 //   run.room    changes to the object's connections, and broadcasts to them (../rooms)
 //
-// Each belongs to one life of the object, from its creation to its deletion, whose id is `born`.
+// Each of the three belongs to one life of the object, from its creation to its deletion, whose id
+// is `born`.
 //
 // Invariant: none of the event's changes reaches the log here, so a refused event has nothing to
 // undo. event-logger.ts logs them.
@@ -25,8 +26,8 @@ import { ELSEWHERE } from './term.ts'
 const FEW_SENDS: EntrySize = { changes: 2_000, bytes: 1024 * 1024 }
 
 /**
- * More than the event of a message or an answer adds to its entry: the record of the answers to one
- * delivery (outbox/inbox.ts).
+ * Room that is reserved if the event handles a message or an answer. It is more than such an event
+ * adds to its entry: the record of the answers to one delivery (outbox/inbox.ts).
  */
 const MAIL_BYTES = 256 * 1024
 
@@ -61,7 +62,8 @@ export class EventDrafter {
     const { request } = run
     const before = this.#reader.load(request)
     if (isFailure(before)) return before
-    // The object has expired while the handler ran, and a reader may have seen that.
+    // If the object has expired while the handler ran, the event runs again, because a reader may
+    // have seen the object gone.
     if (before?.dot.counter !== base.siblings[0]?.dot.counter) return ELSEWHERE
     const content = edits.at(-1)?.content
     if (content === undefined) return { record: base, dots: [] }
@@ -120,13 +122,15 @@ export class EventDrafter {
   }
 
   /**
-   * Locks the unique keys that the event gives its instance, which postpones it while all groups
-   * are asked. Undefined if it holds them.
+   * Locks the unique keys that the event gives its instance. Returns undefined if the event holds
+   * them already, or the failure of its claim. Otherwise the event is postponed while all groups
+   * are asked.
    */
   #claim(run: Run, newKeys: readonly NewKeys[]): Failure | Postponed | undefined {
     const { claims } = this.#parts.indexes
     if (run.claim !== undefined && covers(run.claim, newKeys)) return run.claim.failure
-    // The index has to show the keys that earlier calls have given up.
+    // The open entry is appended first, so that the index no longer has the keys that its calls
+    // have given up.
     this.#parts.store.seal()
     return {
       until(retry) {

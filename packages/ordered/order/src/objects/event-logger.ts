@@ -35,7 +35,8 @@ export class EventLogger {
 
     const { requester, isRerun, draft, outboxEvent, sent, room } = run
     if (room !== undefined) run.afterwards(() => rooms.committed(room))
-    // The first attempt had no effect, and its client may have been told so.
+    // A rerun must have no effect: the first attempt had none, and its client may have been told
+    // so.
     if (isRerun && run.hasEffect) return requesters.fail(requester, OUTCOME_UNKNOWN)
     const receiptState = this.#recordReceipt(run, response)
     if (receiptState === 'no-room') {
@@ -52,7 +53,7 @@ export class EventLogger {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded
       return store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)
     }
-    // The event of a message or of an answer also logs that this has been handled.
+    // An event that handles a message, or the answer to a send, also logs that it has been handled.
     const handled =
       response && outboxEvent?.conclude(response, sent !== undefined, draft !== undefined)
     const receipt = receipts.changes()
@@ -62,8 +63,8 @@ export class EventLogger {
   }
 
   /**
-   * The response was not known when the sends were checked. The entry stores it under each name of
-   * the request.
+   * Checks the entry's size again, now with the receipt, because the response was not known when
+   * the sends were checked. The entry stores the receipt once for each name of the request.
    */
   #discardIfReceiptOverflows(run: Run, response: ClientResponse | undefined): Failure | undefined {
     const { sent, identified } = run
@@ -85,8 +86,9 @@ export class EventLogger {
   #holdWithoutEntry(run: Run, release: () => void): void {
     const { leader, log } = this.#parts
     if (run.room === undefined) return leader.afterConfirmation(release)
-    // A room's event waits for earlier commits instead: an emitted call has no response that could
-    // be stale, and its broadcasts must keep their place among those of writes.
+    // An event of a room waits for earlier commits instead of a confirmation. An emitted call has
+    // no response that could be stale, and its broadcasts must keep their order among those of
+    // writes.
     if (log.last.index <= leader.commit) release()
     else leader.afterCommit(release)
   }
@@ -107,7 +109,7 @@ export class EventLogger {
     leader.afterCommit(release)
   }
 
-  /** The event is committed, or confirmed. */
+  /** Runs the event's actions and sends its response, once it is committed or confirmed. */
   #release(
     { draft, actions, requester }: Run,
     response: ClientResponse | undefined,

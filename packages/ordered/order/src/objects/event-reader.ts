@@ -34,7 +34,8 @@ export class EventReader {
     const { request } = run
     run.refusal = this.#orderFailure(run)
     if (run.refusal !== undefined) return run.refusal
-    // Loading decides whether the object has expired, so the event's time must not be later.
+    // The time is read before the object. Loading decides whether the object has expired, and the
+    // event's time must not be later than that decision.
     const at = this.#parts.store.time
     const version = this.load(request)
     if (isFailure(version)) return version
@@ -60,7 +61,8 @@ export class EventReader {
       return this.#parts.store.load(request.key)
     } catch (error) {
       const failure = this.#parts.term.retireFor(error)
-      // An import is the way to bring back an object of which no member has a copy.
+      // An import treats an object as absent if it is damaged and no member has a copy. That is the
+      // way to bring such an object back.
       if (failure !== DAMAGED || !('restored' in request)) return failure
       this.#parts.indexes.replacing(request.key)
       return undefined

@@ -1,6 +1,7 @@
 // The keys and value formats of a group's replicated state. Raft knows only keys and values; the
 // leader gives them this meaning. The messages and webhooks of objects have further keys
-// (outbox/format.ts), and so do indexes (indexes/format.ts).
+// (outbox/format.ts), and so do indexes (indexes/format.ts). A life is one object from its creation
+// to its deletion, named by the id `born`.
 //
 //   c                     the group's clocks (group-clock.ts)
 //   e                     how far an import has raised the revisions (revisions.ts)
@@ -12,7 +13,8 @@
 //   r generation name     the receipt of a request (receipts.ts)
 //   r generation name slot   a page of a session's answers (sessions.ts)
 //   t                     bytes that the receipts take, if they are many (receipt-room.ts)
-//   u owner               bytes that the objects of an owner take;  `u` alone: those of all
+//   u node                bytes of the objects that are charged to a node (a version's `owner`)
+//   u                     bytes of all objects
 //   x life name           an attachment of an object, such as a row (attached.ts)
 //   x life \0 table       the totals of a table
 //   g life                the attachments of this life are garbage
@@ -95,8 +97,8 @@ export const CLOCKS = stored(struct({ time: whole(), age: SUM }))
 const CODE_ID = orUndefined(SHA_256)
 
 /**
- * The id of its code · a record with one version, without the code. Every call reads and writes an
- * object, so this is written by hand.
+ * A stored object: the id of its code, then a record with one version, without the code. Every call
+ * reads and writes an object, so this codec is written by hand.
  */
 export const OBJECT = stored<
   Codec<{ readonly codeId: string | undefined; readonly version: Sibling }>
@@ -124,7 +126,8 @@ export function readVersion(codes: { read(id: string): Code }, bytes: Uint8Array
 export const BYTES = stored(SUM)
 
 /**
- * A counter of BYTES. A damaged one starts again from 0, which only makes a limit more generous.
+ * Decodes a counter in the format `BYTES`. A missing or damaged one counts as 0, which only makes a
+ * limit more generous.
  */
 export function countOf(bytes: Uint8Array | undefined): number {
   return BYTES.tryDecode(bytes) ?? 0

@@ -1,8 +1,9 @@
 // The two clocks of a Raft group, as its leader keeps them. Every entry records both.
 //
 // `time` is for handlers, timers and lifetimes. It runs by the leader's monotonic clock, between
-// two bounds: the latest time that most voters' wall clocks have reached, and the earliest that
-// most have not passed. A clock that was not measured lately may show anything.
+// two bounds. The lower bound is the latest time that a majority of the voters' wall clocks has
+// reached. The upper bound is the earliest time that a majority has not passed. A clock that was
+// not measured lately (`?`) may show anything.
 //
 //   the voters' clocks       the bounds        so the time
 //   12:00  12:00  14:00      12:00 to 12:00    ignores the wrong clock
@@ -33,11 +34,9 @@ import type { LeaderParts } from '../shared-parts.ts'
 /** Clocks within this distance agree. A larger correction is a leap. */
 const LEAP_MS = 1_000
 
-/**
- * How often a leader measures the clock of a member that it writes to, and how long the sample
- * counts.
- */
+/** How often a leader measures the clock of a member that it writes to. */
 const MEASURE_MS = 1_000
+/** How long a sample of a clock counts. */
 const FRESH_MS = 3_000
 
 /** How often the time is compared with the samples, while the leader's own clocks agree. */
@@ -49,19 +48,20 @@ const CORRECT_MS = 50
 const FOLLOWER_MEASURE_MS = 60_000
 
 /**
- * How long a doubt waits for the other voters, if the first majority that has answered disagrees.
+ * If the first majority that has answered disagrees about the time, the leader waits this long for
+ * the other voters before it ends the doubt.
  */
 const PATIENCE_MS = 1_000
 
 /**
- * The leader's wall clock is finer than any sample, so it is shown if it is this close to the
- * group's time.
+ * If the leader's wall clock is this close to the group's time, it is used as the time, because it
+ * is more precise than any sample.
  */
 const CLOSE_MS = 250
 
 /**
- * A leap of the leader's wall clock is ignored if that clock is wrong by more than this. A very
- * fast clock would keep the time in doubt.
+ * A leap of the leader's wall clock is ignored if that clock is wrong by more than this. Otherwise
+ * a clock that runs very fast would keep the time in doubt.
  */
 const WRONG_MS = 60_000
 
@@ -72,8 +72,8 @@ const WRONG_MS = 60_000
 const DRIFT_MS = 15_000
 
 /**
- * A larger correction sets the time back at once. Waiting for the clocks to catch up would stop all
- * timers for too long.
+ * A correction backwards by more than this sets the time back at once. Waiting for the clocks to
+ * catch up would stop all timers for too long.
  */
 const SET_BACK_MS = 300_000
 
@@ -91,7 +91,10 @@ export class GroupClock {
   #offset: Millis | undefined
   /** The leader's wall clock minus the monotonic clock, when they were last read. */
   #ownOffset: Millis = 0
-  /** Only samples that were asked for at `since` or later can end the doubt. */
+  /**
+   * Set while the time is in doubt. `at`: when the doubt began. Only samples that were asked for at
+   * `since` or later can end it.
+   */
   #doubt: { readonly at: Millis; readonly since: Millis } | undefined
   #time: Millis
   #age: Millis
@@ -145,11 +148,12 @@ export class GroupClock {
     const { voters, outgoing, isForming } = leader.members
     // A group with one voter follows the wall clock that most nodes of the cluster agree on.
     const own = voters.length === 1 && outgoing === undefined ? wall() : clocks.own()
-    // The samples are renewed only once a second.
+    // The correction is skipped if one was made lately and the leader's clocks have kept step,
+    // since the samples are renewed only once a second.
     const isSteady = Math.abs(own - now - this.#ownOffset) <= 1 && this.#doubt === undefined
     const isCorrect =
       isSteady && leader.members === this.#correctedFor && now - this.#correctedAt < CORRECT_MS
-    // A group that is forming lacks most of its voters.
+    // A group that is forming lacks most of its voters, so its time is not corrected yet.
     if (!isForming && !isCorrect) {
       this.#correct(now, own)
       this.#correctedAt = now
@@ -202,9 +206,10 @@ export class GroupClock {
   }
 
   /**
-   * Where a term's time begins if the voters that answer disagree. Older samples of the voters
-   * decide, and then the median of all nodes. Of two medians, the earlier ends no lifetime early,
-   * but is known to be wrong if it lies before the last entry.
+   * The offset with which a term begins if the voters that answer disagree. It is the median of the
+   * clocks of all nodes, within the bounds that the voters' samples give, however old. Of two
+   * medians the earlier is taken, since it ends no lifetime early. But if that lies before the last
+   * entry's time, it is known to be wrong, and the later is taken.
    */
   #firstOffset(now: Millis, own: Millis): Millis {
     const peers = Array.from(this.#init.clocks.samples.values(), (one) => one.wall - one.heardAt)
@@ -215,8 +220,9 @@ export class GroupClock {
   }
 
   /**
-   * The bounds of the offset, by the samples that were heard since then. A peer read its clock
-   * between the question and the answer.
+   * The bounds of the offset, by the samples that arrived at `since` or later. A peer read its
+   * clock at some moment between the question and the answer. So the time of the answer gives its
+   * lowest possible offset, and the time of the question its highest.
    */
   #bounds(ownOffset: Millis, since: Millis): Bounds {
     const { self, leader, clocks } = this.#init

@@ -4,11 +4,11 @@
 // stored.
 //
 // The hidden object counts towards the storage limits and expires like any other, so an import that
-// is abandoned leaves nothing behind. It may use the room of the object that it replaces, or a
+// is abandoned leaves nothing behind. It may use the storage of the object that it replaces, or a
 // cluster that is half full could not restore its own backup. Its state is the token of its last
 // part. Each part names the token before it, so none can be missing, or come from another import.
-// Tokens can be guessed, so on an open network each stranger has a hidden object of its own, and
-// cannot replace the rows of another's import.
+// Tokens can be guessed, so on an open network each stranger (a node that is neither a voter nor
+// trusted like one) has a hidden object of its own, and cannot replace the rows of another import.
 import { attachmentName, rowsFull } from '@halley/class-model'
 import {
   type Content,

@@ -86,8 +86,8 @@ function* namesIn(view: Readable, prefix: string): Iterable<string> {
 }
 
 /**
- * The earliest timer or end of a lifetime after `since`, in any group on the disk; `since` itself
- * if a send waits. For the test network.
+ * When the groups on the disk next have work, for the test network: the earliest timer or expiry
+ * after `since`, or `since` itself if a send waits. Infinity if there is none.
  */
 export function nextWorkOnDisk(disk: Disk, since: Millis): Millis {
   if (disk.read(GROUP_SET_KEY) === undefined) return Infinity

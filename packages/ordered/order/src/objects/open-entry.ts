@@ -32,11 +32,11 @@ export interface Changed {
 export class OpenEntry {
   /** An array is fast enough to search, because an entry has few calls. */
   readonly instances: Changed[] = []
-  /** How many indexes of the log it takes, with the empty entries before it. */
+  /** How many indexes of the log the entry takes, counting the empty entries before it. */
   length = 1
   /** The changes to keys other than those of the instances. */
   changes: Map<string, Uint8Array | null> | undefined
-  /** What releases the responses, once the entry is committed. */
+  /** The callbacks that release the responses once the entry is committed. */
   readonly held: (() => void)[] = []
   #bytes = 0
   #changes = 0
@@ -46,7 +46,9 @@ export class OpenEntry {
     return this.#bytes >= FULL.bytes || changes >= FULL.changes || this.held.length >= FULL.calls
   }
 
-  /** Whether the instance may change in this entry. */
+  /**
+   * Whether the instance may change in this entry. It may change again only if it is the only one.
+   */
   takes(key: Key): boolean {
     return this.instances.length === 1 || this.find(key) === undefined
   }
@@ -70,6 +72,7 @@ export class OpenEntry {
   }
 
   /**
+   * Holds a call's response back until the entry is committed, and counts the call's size.
    * @param answerBytes what the response takes in the entry
    * @param indexed the most that the call changes in indexes
    */

@@ -1,4 +1,5 @@
-// What the service (service.ts) gives to its parts.
+// The dependencies that the service (service.ts) passes to its parts, such as the steps of an
+// event. A file of their own keeps the parts from importing the service.
 import type { GroupIndexes } from '../indexes/group-indexes.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { NodeTransport } from '../outbox/transport.ts'

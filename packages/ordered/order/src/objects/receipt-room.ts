@@ -1,7 +1,7 @@
 // Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would
 // run twice. So a request whose receipt has no room is refused, and its changes are discarded.
-// Receipts expire by generation, a period of `receiptMs`: only the current and the previous one
-// count.
+// ("Room" here is free space, and is unrelated to ../rooms.) Receipts expire by generation, a
+// period of `receiptMs`: only the current and the previous one count.
 //
 // The receipts of all groups at a node may take as much space as its objects may. Each group is
 // guaranteed an equal part of that, and at least RESERVED_BYTES, even if another group has taken
@@ -27,8 +27,8 @@ const STORED_EVERY_BYTES = 16 * 1024
 export const OVERHEAD_BYTES = 32
 
 /**
- * The bytes of one generation's receipts (receipts.ts), and of each client address. A new leader
- * knows only the sum.
+ * The bytes of one generation's receipts (receipts.ts): their sum, and those of each client
+ * address. Only the sum is stored, so a new leader knows only that.
  */
 interface Tally {
   bytes: number
@@ -71,7 +71,10 @@ export class ReceiptRoom {
     return this.bytes + bytes <= this.#guaranteed / 4
   }
 
-  /** Counts a receipt, unless it has no room. @param isForced it is counted in any case */
+  /**
+   * Counts a receipt and returns true, unless there is no room for it.
+   * @param isForced counts the receipt even without room
+   */
   take(address: string | undefined, receipt: readonly Change[], isForced: boolean): boolean {
     const bytes = receipt.reduce((sum, change) => sum + changeBytes(change) + OVERHEAD_BYTES, 0)
     if (!isForced && !this.admits(address, bytes, receipt[0]?.[1]?.length ?? 0)) return false
@@ -129,7 +132,7 @@ export class ReceiptRoom {
     return Math.max(RESERVED_BYTES, this.#parts.options.storageBytes / this.#parts.groups)
   }
 
-  /** What the node's other groups leave of its limit, by their stored counts. */
+  /** The bytes that this group may use: the node's limit, less the other groups' stored counts. */
   get #allowedHere(): number {
     const { elsewhere, options } = this.#parts
     const allowed = options.storageBytes

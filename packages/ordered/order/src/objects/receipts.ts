@@ -2,16 +2,17 @@
 // that carries the request's changes also carries a receipt with its response. So every later
 // leader knows it, and a retry gets that response instead of being run.
 //
-// A response without a change gets a receipt as well, if another attempt may be on its way.
-// Otherwise the client could be told "refused", and the late attempt could succeed afterwards. Only
-// the first attempt at a get that changes nothing needs none, so plain reads write nothing. A large
-// response without a change is stored only while there is plenty of room. Otherwise its receipt
-// only says that the request has no effect. A retry then runs again, and fails if it would have
-// one.
+// A request that changes nothing gets a receipt as well, if another attempt may be in flight.
+// Otherwise the client could be told "refused", and the late attempt could succeed afterwards. The
+// first attempt at a get that changes nothing needs no receipt, so plain reads write nothing. If a
+// request changes nothing and its response is large, the response is stored only while there is
+// plenty of room. Otherwise the receipt only says that the request had no effect. A retry then runs
+// again, and fails if it would have an effect this time.
 //
 // Receipts are stored in generations: periods of `receiptMs` on the group's `age` clock
 // (group-clock.ts). The current and the previous generation are consulted, and older ones are
 // removed. receipt-room.ts bounds their size.
+//
 // A request may be numbered within a session instead. The session then keeps its response, only
 // until the sender has it (sessions.ts). The responses below a session's `mark` may have been
 // dropped. A session that is full has `outgrown` its room, and continues with ordinary receipts.
@@ -154,16 +155,18 @@ export class Receipts {
   }
 
   /**
-   * Whether the receipts take more than RESERVED_BYTES, and so space that other groups may need.
+   * Whether the receipts take more than RESERVED_BYTES, and so use space that other groups may
+   * need.
    */
   get areMany(): boolean {
     return this.#room.bytes > RESERVED_BYTES
   }
 
   /**
-   * The response to the request, if it must not be run: the recorded one, or UNKNOWN if that may
-   * have been dropped or has expired. `elapsedMs` is the time since the first attempt, so 0 means
-   * that no earlier one can have run. @throws Damaged
+   * The response to a request that must not run: the recorded response, or UNKNOWN if that may have
+   * been dropped or has expired. Undefined if the request may run. `elapsedMs` is the time since
+   * the first attempt, so 0 means that no earlier attempt can have run.
+   * @throws Damaged
    */
   find(identified: IdentifiedRequest): ClientResponse | undefined {
     const { caller, attempt, numbered } = identified
@@ -275,7 +278,10 @@ export class Receipts {
     return changes.length
   }
 
-  /** All records of one entry have the same generation. */
+  /**
+   * Moves on to the generation of the group's age. It does not while records wait for the next
+   * entry, because all records of one entry must have the same generation.
+   */
   #enterGeneration(): void {
     if (this.#recorded.size > 0 || this.#sessions.isChanging) return
     this.#generation = Math.floor(this.#store.age / this.#keptMs)
@@ -313,15 +319,16 @@ export class Receipts {
 }
 
 /**
- * An object that replies later has kept the `capability`, the reply token of one attempt. Its reply
- * cannot reach an attempt with another.
+ * The recorded response, or REPLY_LOST. An object that replies later has kept the `capability` (the
+ * reply token) of one attempt. Its reply cannot reach an attempt that has another token.
  */
 function responseFor(caller: Caller, { response, capability }: Answer): ClientResponse {
   return capability === undefined || capability === caller.capability ? response : REPLY_LOST
 }
 
 /**
- * Whether a retry has to get the same response. After a temporary failure, such as BUSY, it is run.
+ * Whether a retry has to get the same response. After a temporary failure, such as BUSY, the retry
+ * runs instead.
  */
 function isFinal(response: ClientResponse): boolean {
   if (response.ok) return true
@@ -330,8 +337,8 @@ function isFinal(response: ClientResponse): boolean {
 }
 
 /**
- * Whether the response is a large plain value. It has no code, so no attempt at reading it has an
- * effect.
+ * Whether the response is a large value of an object without code. No attempt at reading such an
+ * object can have an effect.
  */
 function isLargeValue(response: ClientResponse): boolean {
   if (!response.ok || response.op !== 'get' || response.usage.instructions > 0) return false

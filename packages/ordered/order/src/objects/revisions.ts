@@ -37,8 +37,9 @@ export class Positions {
     const anchor = ANCHOR.tryDecode(view.read(KEYS.anchor))
     this.#epoch = epoch
     if (anchor?.epoch === epoch) this.raise(anchor.index, anchor.position)
-    // A recovery has moved the index up to the wall clock. Keeping the offset would count that
-    // distance twice.
+    // The anchor is from an earlier epoch. A recovery has moved the index up to a number derived
+    // from the wall clock (groups/local-groups.ts). Keeping the offset would count that distance
+    // twice, so the position continues from the anchor instead.
     else if (anchor !== undefined) {
       const recoveries = Math.max(1, recoveriesOf(epoch) - recoveriesOf(anchor.epoch))
       this.raise(last, anchor.position + recoveries * RECOVERY)

@@ -40,15 +40,17 @@ import { versionIn } from './sources.ts'
 import type { Store } from './store.ts'
 import type { Readable } from './view.ts'
 
-/** As a request's `snapshot`. No object has the revision 0. */
+/**
+ * The value of a request's `snapshot` that asks for the first page. No object has the revision 0.
+ */
 const FIRST_PAGE = 0
 
 /** A page ends when it has this many bytes. */
 const PAGE_BYTES = 512 * 1024
 
 /**
- * Snapshots of one group, the bytes of former values in each, and how long one is kept without a
- * read.
+ * The limits of snapshots: how many a group keeps, the bytes of former values in each, and how long
+ * one is kept without a read.
  */
 const SNAPSHOTS = { count: 4, bytes: 32 * 1024 * 1024, idleMs: 60_000 }
 
@@ -94,8 +96,9 @@ export class RowPages {
 
   /** @throws Damaged */
   read(asked: FieldsOf<'rows'>): RowsPage {
-    // If the object is a room, its connections are stored in front of its rows, and exported with
-    // them. A span on the wire cannot begin that early.
+    // An export's first page gets its span here. If the object is a room, its connections are
+    // stored in front of its rows, and are exported with them. A span on the wire cannot begin that
+    // early.
     const request = asked.snapshot === FIRST_PAGE ? { ...asked, span: spanOfExport() } : asked
     const cut = viewAt(this.#store.view, request.cut)
     return cut === undefined ? this.#readWithoutCut(request) : this.#readCut(cut, request)
@@ -160,7 +163,10 @@ export class RowPages {
   }
 }
 
-/** Returns true, because `unlessDamaged` gives undefined for a row that cannot be read. */
+/**
+ * Saves the former values of the rows that are about to change. It returns true, so that the caller
+ * can tell success from the undefined that `unlessDamaged` gives for a damaged row.
+ */
 function save(snapshot: Snapshot, changes: readonly AttachmentChange[]): true {
   const { rows, saved } = snapshot
   for (const [name] of changes) {

@@ -93,7 +93,10 @@ export class Run implements OrderedEvent, Reading {
   identified: IdentifiedRequest | undefined
   /** For the event of a message or an answer. */
   outboxEvent: OutboxEvent | undefined
-  /** For the event of a connection that leaves. It gets no response if the event is discarded. */
+  /**
+   * Set for the event of a connection that leaves. It is called when the event ends, without a
+   * response if the event is discarded.
+   */
   ended: ((response?: ClientResponse) => void) | undefined
   actions: readonly (() => void)[] = []
   /**
@@ -102,8 +105,8 @@ export class Run implements OrderedEvent, Reading {
    */
   waiting: readonly (() => void)[] = []
   /**
-   * The receipt of an earlier attempt says only that it had no effect. The event runs again for the
-   * response, and fails if it would have one.
+   * Set if the receipt of an earlier attempt says only that the attempt had no effect. The event
+   * runs again to produce the response, and fails if it would have an effect this time.
    */
   isRerun = false
   /** The event has been passed to the objects core, where it may still be queued. */

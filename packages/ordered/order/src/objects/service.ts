@@ -289,8 +289,8 @@ export class Service {
   }
 
   #serveDelivery(requester: Requester, query: Query<'deliver'>): void {
-    // An import refuses deliveries: a message that left before its pause may be one that the import
-    // is about to take back.
+    // Deliveries are refused during an import. A message that was sent before the import paused the
+    // groups may be one that the import is about to undo.
     if (this.#cuts.isImporting) return this.#requesters.fail(requester, BACKLOG_FULL)
     this.#inbox.receive(query, (delivered) =>
       this.#requesters.confirm(requester, { kind: 'delivered', ...delivered })

@@ -1,7 +1,6 @@
 // A session is one sender's series of numbered requests (dht/model/src/requests/sessions.ts). This
-// file keeps their responses until the sender has them, which receipts.ts uses in place of one
-// receipt for each request. Each request carries a mark: the sender needs no response below that
-// number.
+// file keeps their responses until the sender has them. receipts.ts uses it in place of one receipt
+// for each request. Each request carries a mark: the sender needs no response below that number.
 //
 // The responses that one entry gives to a session form a page, which also has the session's mark. A
 // page is stored in a numbered slot, and the next page replaces one whose responses are all below
@@ -26,20 +25,21 @@ import { OVERHEAD_BYTES, type ReceiptRoom } from './receipt-room.ts'
 import type { Readable } from './view.ts'
 
 /**
- * The most that one session stores in a generation. A leader reads all of it when it meets the
- * session.
+ * The most slots and bytes that one session stores in a generation. A leader reads all of them at
+ * the first request of the session.
  */
 export const SESSION_SLOTS = 1_024
 const SESSION_BYTES = 2 * 1024 * 1024
 
 /**
- * Slots and responses that the leaders of all groups keep track of in memory, at about 100 bytes
- * each. A session itself counts as several. Other sessions are read from the state again.
+ * The size of the cache of sessions, for all groups together, in items of about 100 bytes. An item
+ * is a slot or a response, and a session itself counts as `SESSION_ITEMS`. A session that is not
+ * cached is read from the state again.
  */
 const CACHED_ITEMS = 500_000
 const SESSION_ITEMS = 8
 
-/** At most what the mark of a page takes, or the number and the length of a response. */
+/** An upper bound on the encoded size of a page's mark, or of a response's number and length. */
 const NUMBER_BYTES = 12
 
 interface Page {
@@ -54,19 +54,21 @@ interface Page {
 }
 
 class Session {
-  /** Lower numbers are refused. */
+  /** Requests with a lower number are refused. */
   mark = 0
   /** Some of its responses may be in ordinary receipts. */
   hasReceipts = false
-  /** A page cannot be read, so a missing response proves nothing. */
+  /**
+   * Set if a page cannot be read. A missing response then does not prove that its request has not
+   * run.
+   */
   damage: Damaged | undefined
   readonly #view: Readable
   readonly #prefix: string
   readonly #pageOf = new Map<number, Page>()
-  /**
-   * The pages with responses that may be needed, oldest first, and those whose slots can be reused.
-   */
+  /** The pages with responses that may still be needed, oldest first. */
   readonly #needed: Page[] = []
+  /** The pages whose responses are all below the mark, so that their slots can be reused. */
   readonly #free: Page[] = []
   #slots = 0
   #bytes = 0
@@ -144,7 +146,10 @@ class Session {
     return 'added'
   }
 
-  /** A response goes into an ordinary receipt. Returns the changes that record this. */
+  /**
+   * Called when a response goes into an ordinary receipt instead. Returns the change that stores
+   * the page without responses, unless this generation has that page already.
+   */
   outgrow(): Change[] {
     if (this.#isOutgrown) return []
     this.hasReceipts = this.#isOutgrown = true
@@ -178,7 +183,10 @@ class Session {
     this.#pageOf.set(number, page)
   }
 
-  /** Returns the number of slots. They are used from 0 upwards, so no scan is needed. */
+  /**
+   * Loads the pages of one generation, and returns the number of its slots. Slots are used from 0
+   * upwards, so no scan is needed.
+   */
   #load(prefix: string, isReusable: boolean): number {
     for (let slot = 0; ; slot++) {
       const key = prefix + slotKey(slot)
@@ -229,7 +237,9 @@ export class Sessions {
   #items = 0
   readonly #maxItems: number
   #generation = 0
-  /** The sessions with changes for the next entry. Until then, only memory has these. */
+  /**
+   * The sessions with changes for the next entry. They must not be evicted before it is appended.
+   */
   readonly #changing: Cached[] = []
 
   constructor(view: Readable, groups: number) {

@@ -9,7 +9,7 @@ import type { Change } from '../disk/journal.ts'
 import { BYTES, CODE, HIGHEST_SUM, KEYS, readVersion } from './format.ts'
 import type { View } from './view.ts'
 
-/** Decoded codes that are kept. */
+/** How many decoded codes are cached. */
 const CACHED_CODES = 8
 
 /** Reads one object without a cache. @throws Damaged */
@@ -39,7 +39,7 @@ export class Codes {
   read(id: string): Code {
     const code = this.#cache.get(id) ?? CODE.decode(this.#view.read(KEYS.code + id))
     this.#cache.set(id, code)
-    // Another release may have stored it under an id that this one would not compute.
+    // The stored id is remembered, since another release may have computed it differently.
     this.#ids.set(code, id)
     return code
   }
@@ -72,8 +72,8 @@ export class Codes {
   }
 
   /**
-   * A damaged number counts as the highest. The code then stays for good, since some object may
-   * need it.
+   * The reference count of a code. A damaged count is read as the highest. The code then stays for
+   * good, since some object may need it.
    */
   #uses(id: string): number {
     return BYTES.tryDecode(this.#view.read(KEYS.uses + id)) ?? HIGHEST_SUM

@@ -6,8 +6,8 @@
 //                  └────────► join ──► seal       calls share the open entry (open-entry.ts),
 //                                                 until `seal` appends it to the log
 //
-// `roomFailure` checks the storage limits. The position of the entry gives the object's revision
-// (revisions.ts).
+// `roomFailure` checks the storage limits ("room" is free space there). The position of the entry
+// gives the object's revision (revisions.ts).
 //
 // Reads go through the `view`, which includes the changes of uncommitted entries. They throw
 // Damaged if the stored data is corrupt.
@@ -113,7 +113,9 @@ export interface Draft {
   readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
 }
 
-/** A page ends when it has read this much. It fits into a message, with its last object. */
+/**
+ * A page of a listing ends at this size, so that it fits into a message even with its last object.
+ */
 const PAGE_BYTES = 2 * 1024 * 1024
 
 export class Store {
@@ -128,7 +130,8 @@ export class Store {
   /** Bytes from `count` that no entry has recorded yet. */
   #uncounted = 0
   /**
-   * A draft is checked for room before it is appended, and its attachments are looked up only once.
+   * Cache of the changes to each draft's attachments. They are needed twice: to check the storage
+   * limits, and to append the draft.
    */
   readonly #attaching = new WeakMap<Draft, Attaching>()
 
@@ -397,7 +400,8 @@ export class Store {
    * Checks the storage limits, and if they hold, charges the growth. A limit applies to a counter's
    * sum over this group and the node's others (`elsewhere`).
    * @param growths the added bytes by counter: `KEYS.usage` counts all objects, and the same key
-   *   with an owning node's id counts those of that node
+   *   followed by a node's id counts the objects that are charged to that node (a version's
+   *   `owner`)
    * @param freed the same, but negative, for an object that is about to be replaced
    * @param isOwn one of Halley's own objects, which may use its group's share at a full node, so
    *   that a class can still be removed
@@ -584,7 +588,8 @@ export class Store {
   #measure(draft: Draft): ReadonlyMap<string, number> {
     const { before, after } = draft
     const growth = new Map<string, number>()
-    // Attachments that stay with their owner cancel out, and need not be looked up.
+    // If the life and the node that it is charged to stay the same, the attachments cancel out, and
+    // need not be looked up.
     const isMoved = before?.born !== after?.born || before?.owner !== after?.owner
     const add = (version: Sibling | undefined, sign: 1 | -1, more: number): void => {
       if (version === undefined) return
@@ -606,7 +611,7 @@ export class Store {
  */
 const NO_GROWTH: ReadonlyMap<string, number> = new Map()
 
-/** A quick test, which may miss versions of the same size. */
+/** Whether two versions have the same size. It is a quick test, which may wrongly say no. */
 function isSameSize(a: Sibling, b: Sibling): boolean {
   return (
     a.state.length === b.state.length &&

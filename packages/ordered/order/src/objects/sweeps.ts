@@ -9,7 +9,7 @@ import type { Millis } from '@halley/basics'
 /** Appends at most one entry of removals, and returns how many keys it removes. */
 export type Sweep = () => number
 
-/** More than a node can write receipts. */
+/** The pace of the removals. It is faster than a node can write receipts. */
 const KEYS_PER_MS = 25
 
 export class Sweeps {

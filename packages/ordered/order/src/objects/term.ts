@@ -11,8 +11,8 @@ import { allVoters, type Members, nodeOf } from '../raft/members.ts'
 import type { LeaderParts } from '../shared-parts.ts'
 
 /**
- * Responses and uncommitted bytes beyond which requests are refused. They pile up while the
- * majority is slow or out of reach.
+ * The limits of the backlog, beyond which requests are refused: held responses or uncommitted
+ * entries, and uncommitted bytes. These pile up while the majority is slow or out of reach.
  */
 const HELD_ANSWERS = 2_000
 const UNCOMMITTED_BYTES = 16 * 1024 * 1024
@@ -106,12 +106,15 @@ export class Term {
     return this.#lastVoters
   }
 
-  /** The node, unless it is a voter or is trusted like one. */
+  /** The node if it is a stranger: neither a voter nor trusted like one. Otherwise undefined. */
   asStranger(node: NodeId): NodeId | undefined {
     return this.#parts.mayExport(node) || this.voters.list.includes(node) ? undefined : node
   }
 
-  /** Full disks take only what shrinks the data, so that they keep room for deletions. */
+  /**
+   * Why the disks of the group cannot take these changes, if so. Full disks take only changes that
+   * shrink the data, so that they keep room for deletions.
+   */
   diskFailure(changes: readonly Change[], shrinks: boolean): Failure | undefined {
     const { leader, journal, counts } = this.#parts
     const fits = shrinks ? journal.fits(changes) : leader.hasRoomFor(changes)

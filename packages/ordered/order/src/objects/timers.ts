@@ -16,9 +16,10 @@ import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS } from './format.ts'
 import { type Store, wakeTime } from './store.ts'
 
-/** Ticks in flight. */
+/** The most ticks in flight. */
 const CONCURRENCY = 32
 
+/** How long after a tick that has changed nothing the next pass begins, at the latest. */
 const RETRY_MS = 1_000
 
 export class Timers {
@@ -27,7 +28,7 @@ export class Timers {
   readonly #running = new Set<Key>()
   /** In the group's time: when the next pass begins. */
   #nextAt: Millis = 0
-  /** During a pass: the last key that it has taken. */
+  /** The last wake key that the current pass has reached. Undefined between passes. */
   #cursor: string | undefined
 
   /** @param tick runs a tick of the object. `ended` has to follow. */

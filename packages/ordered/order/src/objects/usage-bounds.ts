@@ -3,24 +3,32 @@
 // admitted since. A write that fits between the bound and the limit needs no reading.
 import { LruMap, type Millis } from '@halley/basics'
 
-/** One counter for each owner that has written lately, and one for all. */
+/**
+ * How many bounds are cached: one for all objects, and one for each node whose objects have grown
+ * lately.
+ */
 const COUNTERS = 1_024
 
 export class UsageBounds {
   readonly #bounds = new LruMap<string, { readonly until: Millis; bytes: number }>(COUNTERS)
 
-  /** Infinite if the sum has to be read. */
+  /**
+   * The upper bound of a counter's sum. Infinity if none is cached, so that the sum has to be read.
+   */
   of(counter: string, now: Millis): number {
     const bound = this.#bounds.get(counter)
     return bound === undefined || now >= bound.until ? Number.POSITIVE_INFINITY : bound.bytes
   }
 
-  /** @param until the groups that other nodes lead grow too, so a reading expires */
+  /**
+   * Records a reading of the sum.
+   * @param until when the reading expires. It has to, since groups that other nodes lead grow too
+   */
   read(counter: string, bytes: number, until: Millis): void {
     this.#bounds.set(counter, { until, bytes })
   }
 
-  /** A write that shrinks the sum lowers no bound, because it may still be discarded. */
+  /** Adds a write's growth to the bound. Shrinking lowers no bound: the write may be discarded. */
   admitted(counter: string, growth: number): void {
     const bound = this.#bounds.get(counter)
     if (bound !== undefined && growth > 0) bound.bytes += growth

@@ -13,8 +13,8 @@ import type { ServiceParts } from './parts.ts'
 import type { Requester } from './requesters.ts'
 
 /**
- * Watches that wait. Further ones get no response, so that their nodes read the object every few
- * seconds.
+ * The most watches that wait. A further one gets no response and times out, so its node reads the
+ * object every few seconds instead.
  */
 const POLLS = 20_000
 

@@ -1,6 +1,6 @@
-// Undoes a mistake of release 0.3.0, whose member took an oversized entry of its own for damage,
-// and gave up its membership. If that member was the only voter, no other can have continued the
-// group.
+// Undoes a mistake of release 0.3.0: a member mistook an oversized entry of its own for damage, and
+// gave up its membership. If it was the group's only voter, no other member can have continued the
+// group, so it is safe to make it a member again.
 import type { NodeId } from '@halley/model'
 import { ENTRY_LIMITS } from '../raft/entry-size.ts'
 import type { Log } from '../raft/log.ts'

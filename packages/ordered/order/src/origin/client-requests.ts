@@ -58,6 +58,10 @@ export class ClientRequests {
     }
   }
 
+  /**
+   * An id for a request that has none. Until the number of groups is known, the id belongs to no
+   * session. `finish` tells the session that the response is no longer needed.
+   */
   #ownAttempt(key: Key): { readonly attempt: Attempt; readonly finish?: () => void } {
     const { self: scope, boot } = this.#init
     const groups = this.#init.groups()
@@ -74,6 +78,9 @@ export class ClientRequests {
     return this.#sessions.getOrInsertComputed(group, begin)
   }
 
+  /**
+   * Adds a put's lifetime to its attempt, so that the leader can set the expiry by its own clock.
+   */
   #withLifetime(attempt: Attempt, request: ClientRequest): Attempt {
     if (request.op !== 'put' || request.expiresAt === undefined) return attempt
     return { ttlMs: Math.max(1, Math.round(request.expiresAt - this.#init.wall())), ...attempt }

@@ -58,15 +58,17 @@ export interface Pending {
   readonly since: Millis
   readonly done: (outcome: Outcome) => void
   route: Route
-  /** Each sending has an id of its own. */
+  /**
+   * The ids under which the query was sent. Each time that it is sent (a "sending") has its own.
+   */
   ids: readonly number[]
   /** How many sendings may have been carried out: all, except those whose answer rules that out. */
   inDoubt: number
-  /** The last refusal that did not end the query, because another sending was in doubt. */
+  /** The last failure that did not end the query, because another sending may still take effect. */
   refusal?: Failure
   /**
-   * Set if the query timed out just after this node was paused. It then waits a little longer, to
-   * learn the state of its group.
+   * Set if the query timed out just after this node was paused. The query then waits a little
+   * longer, so that the node can learn the state of the group.
    */
   extendedAt?: Millis
   /** The node that the query was last sent to, unless it has refused the query. */
@@ -81,6 +83,7 @@ interface Route {
   epoch: number
   /** The term of the latest leader that was heard of. */
   term: number
+  /** The nodes of the last known voters, the leader first. */
   members: readonly NodeId[]
   /** The voters of that term, and when each last answered. */
   voters: Members
@@ -96,13 +99,14 @@ interface Route {
   via: NodeId | undefined
   isDirect: boolean
   heardAt: Millis
-  /** When the line to that node was last reported as slow. */
+  /** When the connection to `via` was last reported as congested (`delayed`). */
   delayedAt: Millis
   /**
    * A follower that could pass queries on, because it hears the leader while this node does not.
    * `since`, `at`: the first and last such report.
    */
   relay: { readonly node: NodeId; readonly since: Millis; readonly at: Millis } | undefined
+  /** When the leader is next looked for, and the pause after that, which doubles each time. */
   findAt: Millis
   findMs: number
   /** When a node last said that the group is still forming. */
@@ -116,7 +120,7 @@ const FIND_MS = { first: 20, longest: 250 }
 const DETOUR_MS = 300
 /** A query that a live leader has not answered is sent again after this time, which doubles. */
 const RESEND_MS = 1_000
-/** How long a line counts as slow after it was reported. That spans a retransmission of TCP. */
+/** How long a connection counts as congested after a report. That spans a TCP retransmission. */
 const DELAYED_MS = 1_250
 /** How often queries are checked while only watches wait. */
 const IDLE_MS = 500
@@ -180,8 +184,8 @@ export class Router {
   }
 
   /**
-   * The node has abandoned its group set. The queries fail, because a watch, for one, names a
-   * revision of those groups.
+   * The node has abandoned its group set. All queries fail, because they may refer to those groups:
+   * a watch, for example, names one of their revisions.
    */
   abandoned(): void {
     const waiting = [...this.#routes.values()].flatMap(({ pending }) => [...pending.values()])
@@ -192,9 +196,10 @@ export class Router {
   }
 
   /**
-   * Asks all nodes that may know the group. `asked` is told each of them.
-   * `creates`: a client waits, so the groups should be created if there are none. `stray`: this
-   * node's member of the group, if it hears no leader.
+   * Sends `find` to all nodes that may know the group. `asked` is called with these nodes once the
+   * preference list has been looked up.
+   * - `creates`: a client waits, so the groups should be created if there are none.
+   * - `stray`: this node's member of the group, if it hears no leader.
    */
   find(
     group: number,
@@ -214,7 +219,7 @@ export class Router {
         send(node, { type: 'find', group, epoch: route.epoch, creates, stray })
       return nodes
     }
-    // A lookup may take seconds if a node has just failed.
+    // The known nodes are asked first, because a lookup may take seconds if a node has just failed.
     const first = ask(known)
     placement.list(group, (list) => {
       const rest = ask(list.filter((node) => !known.includes(node)))
@@ -231,6 +236,7 @@ export class Router {
     return this.#route(group).epoch
   }
 
+  /** Learns from a node's status who the members are, and where to send the group's queries. */
   found(from: NodeId, { group, epoch, status }: GroupMessageOf<'found'>): void {
     const route = this.#route(group)
     if (status === undefined || !this.#enter(route, epoch)) return
@@ -258,8 +264,8 @@ export class Router {
   }
 
   /**
-   * Notes whether the group has a majority: by the leader's report, or else because a majority
-   * answers this node and will elect one.
+   * Notes whether the group has a majority. It has one if the leader reports that, or if a majority
+   * answers this node and so will elect a leader.
    */
   #noteMajority(route: Route, { member, term, members, leading }: GroupStatus): void {
     const now = this.#init.now()
@@ -324,8 +330,8 @@ export class Router {
   }
 
   /**
-   * Messages to or from a node wait behind other bytes. That is no silence, and to send its queries
-   * again would only fill the line.
+   * Messages to or from a node are queued behind other traffic. That does not count as silence, and
+   * sending its queries again would only add to the congestion.
    */
   delayed(node: NodeId, now: Millis): void {
     for (const route of this.#routes.values()) if (route.via === node) route.delayedAt = now
@@ -395,9 +401,9 @@ export class Router {
   }
 
   /**
-   * Every node with a query seeks a silent leader several times a second, which would flood the
-   * group's whole preference list. So the first attempts ask only the known members, and so do the
-   * later ones while a majority of those answers.
+   * Looks for a silent leader. Every node with a query does that several times a second, which
+   * would flood the group's whole preference list. So the first attempts ask only the known
+   * members. Later attempts do too, as long as a majority of the members answers.
    */
   #seekLeader({ group, epoch, members, voters, answeredAt, findMs }: Route): void {
     const { now, send } = this.#init
@@ -409,6 +415,9 @@ export class Router {
     for (const node of members) send(node, { type: 'find', group, epoch, creates: true })
   }
 
+  /**
+   * Whether a query that has timed out gets more time, because this node was paused just before.
+   */
   #isExtended(pending: Pending): boolean {
     const [now, { electionMs }] = [this.#init.now(), this.#init.options]
     if (now - this.#resumedAt < electionMs) pending.extendedAt ??= now
@@ -418,19 +427,19 @@ export class Router {
   #timeoutMs(query: Query): Millis {
     const { kind } = query
     const { options } = this.#init
-    // The timeout is short, because the query can only succeed if this node is about to meet
+    // A node that is alone times out early: the query can only succeed if the node is about to meet
     // another.
     if (this.#isTooLonely) return Math.min(options.requestTimeoutMs, 2_000)
-    // The timeout is short, because a room is stalled until a lost poll or announcement is
-    // repeated.
+    // The queries of rooms time out early, because a room is stalled until a lost poll or
+    // announcement is repeated.
     if (kind === 'listen' || kind === 'announce') return LISTEN_MS + 1_500
     return isLongPoll(query) ? POLL_MS + 3_000 : options.requestTimeoutMs
   }
 
   /**
-   * A node that has never had a peer creates no groups, unless it is meant to be alone. It may be
-   * the first node of an existing cluster, back on an empty disk, and would say that none of that
-   * cluster's objects exist.
+   * Whether this node cannot create the groups because it has never had a peer, and is not meant to
+   * be alone. It may be the first node of an existing cluster, back on an empty disk, and would
+   * then say that none of that cluster's objects exist.
    */
   get #isTooLonely(): boolean {
     const { self, options, groupSet, creationFacts } = this.#init
@@ -438,6 +447,7 @@ export class Router {
     return groupSet() === undefined && isAlone && (creator !== self || options.quorum.n > 1)
   }
 
+  /** Routes the group through this node, and sends it the queries that it does not have yet. */
   #use(route: Route, via: NodeId, isNewTerm: boolean): void {
     route.via = via
     route.heardAt = this.#init.now()
@@ -446,13 +456,14 @@ export class Router {
         this.#send(pending)
   }
 
+  /** Forgets where the group's queries go, so that the leader is looked for again. */
   #lose(route: Route): void {
     route.via = undefined
     for (const pending of route.pending.values()) pending.sentTo = undefined
     if (route.pending.size > 0) this.#checkBy(route.findAt)
   }
 
-  /** Returns false for a recovery epoch that is over. */
+  /** Moves the route on to a later epoch. Returns false if `epoch` is an earlier one. */
   #enter(route: Route, epoch: number): boolean {
     if (epoch > route.epoch) {
       route.epoch = epoch
@@ -483,7 +494,9 @@ export class Router {
     this.#byId.set(id, { pending, to: via })
   }
 
-  /** A request that may have been carried out before says so, as a client's retry does. */
+  /**
+   * The query to send. A request that may have run before gets `elapsedMs`, like a client's retry.
+   */
   #withElapsedTime({ query, inDoubt, since }: Pending): Query {
     if (query.kind !== 'request' || inDoubt === 0 || query.caller.attempt === undefined)
       return query
@@ -496,7 +509,8 @@ export class Router {
   }
 
   /**
-   * Whether the group lacks a leader although most members run, and this one cannot store its vote.
+   * Whether this node's disk is why the query timed out: the group has no leader although most of
+   * its members run, and this node's member cannot store its vote.
    */
   #isDiskAtFault({ route: { via, members, seenAt }, since }: Pending): boolean {
     const { self, options, groupSet, creationFacts } = this.#init
@@ -521,7 +535,8 @@ export class Router {
     // majority prove nothing.
     const hasMajority =
       route.majorityAt >= Math.max(since + options.electionMs, now() - 2 * options.electionMs)
-    // A node that was paused again, and has heard nobody, knows nothing.
+    // If this node was paused again during the extension, it has heard nobody, and so cannot claim
+    // that the group lacks a majority.
     const isUninformed = this.#resumedAt > extendedAt && route.via !== undefined
     if (hasMajority || isUninformed)
       return refusal === undefined
@@ -588,7 +603,7 @@ export class Router {
   }
 }
 
-/** For an outcome that is not the expected result. */
+/** The failure to report for an outcome that is not the expected result. */
 export function failureOf(outcome: Outcome): Failure {
   if ('code' in outcome) return outcome
   if (outcome.kind === 'response' && !outcome.response.ok) return outcome.response.failure

@@ -184,12 +184,12 @@ export class StatusPoll {
   }
 }
 
-/** More nodes than are ever asked about one group. */
+/** The most answers that are kept for one group. Fewer nodes are ever asked. */
 const ANSWERS = 128
 
 /**
- * Whether the leader has answered, and so has each member that it counts as current. Its word is
- * not enough: it needs `electionMs` to notice that a member has stopped.
+ * Whether the leader has answered, and so has each member that it counts as current. The leader's
+ * word alone is not enough, since it needs `electionMs` to notice that a member has stopped.
  */
 function isSettled({ answers }: Poll): boolean {
   return [...answers.values()].some(
@@ -215,9 +215,9 @@ function reportsOf({ answers }: Poll): Report[] {
 }
 
 /**
- * Whether other nodes would follow this one into a new epoch. On an open network a member believes
- * only its voters, and the others believe the members (../groups/witnesses.ts). A recovery at a
- * node that no member names would split the group for good.
+ * Whether the other nodes would follow `node` into a new epoch. On an open network a member
+ * believes only its voters, and other nodes believe the members (../groups/witnesses.ts). A
+ * recovery at a node that no member names as a voter would split the group for good.
  */
 function isFollowed(node: NodeId, reports: readonly Report[]): boolean {
   const members = reports.filter(
@@ -228,15 +228,17 @@ function isFollowed(node: NodeId, reports: readonly Report[]): boolean {
 }
 
 /**
- * A group accepts no write before it has formed. After a recovery it forms again, with its objects.
+ * Whether the log cannot hold any client's write. A new group accepts none before it has formed.
+ * That says nothing about later epochs: a recovered group forms again, with its objects.
  */
 function isBlank({ epoch, status }: Report): boolean {
   return epoch === 0 && (status.members.isForming === true || status.last.index === 0)
 }
 
 /**
- * The log that a recovery continues from. Without one, a named node begins the group empty, and the
- * operator is warned. Blank logs that nobody would follow count as none.
+ * The report with the log that a recovery would continue from: the longest log at a node that the
+ * others would follow. If there is no such node, it is the longest log, unless all logs are blank.
+ * Undefined means that a recovery begins the group empty, of which the operator is warned.
  */
 function survivorOf(
   reports: readonly Report[],

@@ -21,7 +21,10 @@ interface SeenRevision {
 }
 
 interface WatchedKey {
-  /** `unreachable`: the last poll failed. Reading the object then tells the watchers why. */
+  /**
+   * The answer to the last poll. Undefined before the first. `unreachable`: the last poll failed,
+   * and reading the object then tells the watchers why.
+   */
   known: ResultOf<'watch'> | 'unreachable' | undefined
   cancel: () => void
 }
@@ -46,8 +49,8 @@ export class Watches {
   }
 
   /**
-   * `settled` if the leader has a change that the watcher has not seen, or if the leader is
-   * unreachable.
+   * Whether a watcher should read the object again. It is `settled` (yes) if the leader has a
+   * change that the watcher has not seen, or if the leader is unreachable.
    */
   changeSince(key: Key, { context, versions }: SeenRevision): 'none' | 'settled' {
     const known = this.#keys.get(key)?.known

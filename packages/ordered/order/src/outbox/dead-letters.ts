@@ -29,15 +29,17 @@ import { withLivingSender } from './saved.ts'
 const KEPT_MS = 7 * 86_400_000
 
 /**
- * The limits for one group. Dead letters count as storage, of which they may take this share, so
- * that they never crowd out objects.
+ * The limits for one group. Dead letters count as storage. `share` is the most that they may take
+ * of the group's part of it, so that they never crowd out objects.
  */
 const LIMITS = { letters: 10_000, bytes: 32 * 1024 * 1024, share: 0.1 }
 
 /** Letters that one entry removes, and the least time between two searches for expired ones. */
 const SWEEP = { letters: 1_000, everyMs: 60_000 }
 
-/** A request that fails is not kept: its workflow has got the error. */
+/**
+ * A workflow's request that fails is not kept as a dead letter, since the workflow gets the error.
+ */
 export type DeadKind = Exclude<Envelope['kind'], 'request'> | 'answer'
 
 interface Indexed {
@@ -55,9 +57,12 @@ export class DeadLetters {
   readonly counts: Record<DeadKind, number> = { webhook: 0, message: 0, answer: 0 }
   readonly #parts: OutboxParts
   readonly #byId = new Map<string, Indexed>()
-  /** The oldest first. */
+  /** The letters of each `queue`, the oldest first. */
   readonly #queues = new Map<string, { readonly letters: Set<Indexed>; bytes: number }>()
-  /** Nobody can list or resend these. The next sweep removes them. */
+  /**
+   * The letters whose heads cannot be read. Nobody can list or resend them, so a sweep removes
+   * them.
+   */
   readonly #damaged: Serial[] = []
   #bytes = 0
   #sweepAt: Millis = 0
@@ -89,8 +94,8 @@ export class DeadLetters {
   }
 
   /**
-   * Stores a letter whose id is not stored yet. Without room, the longest queue loses its oldest,
-   * so one destination cannot displace another.
+   * Stores a letter whose id is not stored yet. If that exceeds a limit, the largest queue loses
+   * its oldest letter, so the failures of one destination cannot displace those of another.
    */
   keep(serial: Serial, letter: DeadLetter): Change[] {
     const { store, options, groups, counts } = this.#parts
@@ -127,7 +132,7 @@ export class DeadLetters {
     return head === undefined ? [] : [[key, DEAD_HEAD.encode({ ...head, wasTold: undefined })]]
   }
 
-  /** Empty if it is not kept. */
+  /** Removes a letter. There are no changes if it is not kept. */
   remove(serial: Serial): Change[] {
     const head = DEAD_HEAD.tryDecode(this.#parts.store.view.read(OUTBOX_KEYS.deadHead + serial))
     const letter = head && this.#byId.get(head.id)
@@ -187,7 +192,7 @@ export class DeadLetters {
   }
 }
 
-/** What a letter counts for besides its body. */
+/** The bytes that a letter counts as, besides its body. */
 const HEAD_BYTES = 256
 
 /**

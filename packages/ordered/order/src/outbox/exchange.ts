@@ -38,7 +38,7 @@ export interface ExchangeInit {
   readonly later: (ms: Millis, task: () => void) => () => void
   /** The next deadline may have moved closer. */
   readonly touched: () => void
-  /** Whether the sender gets this response. If not, the exchange has to be closed. */
+  /** Whether the sender gets this response. If not, the callback has to close the exchange. */
   readonly accepts: (head: ResponseHead) => boolean
   /** After a part with `more`, the next one waits for `resume`. */
   readonly deliver: (part: ResponsePart) => void
@@ -85,7 +85,7 @@ export class Exchange {
     })
   }
 
-  /** The sender has taken the last part. */
+  /** The sender has taken the part that was delivered, so the next may follow. */
   resume(): void {
     this.#isHeld = false
     this.#continue()
@@ -160,8 +160,8 @@ export class Exchange {
 }
 
 /**
- * Whether to stream the body, and its size limit. A body that is only useful whole is one part, so
- * that no change of leader can break it off.
+ * Whether to stream the body, and its size limit. A body that is only useful whole (JSON, or one
+ * with a known length) is delivered as one part, so that no change of leader can break it off.
  */
 function treatmentOf({ headers }: ResponseHead): { limit: number; isStream: boolean } {
   const type = headerOf(headers, 'content-type') ?? ''

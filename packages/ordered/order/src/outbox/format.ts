@@ -151,7 +151,7 @@ export const PAGE_SENDS = 256
 /** A page ends when its sends have this many bytes. */
 export const PAGE_BYTES = 512 * 1024
 
-/** Sends that a summary shows of each list. */
+/** The most sends in each list of a summary: the waiting ones, and the failed ones. */
 export const SHOWN = 20
 
 /** The most messages in one delivery. */
@@ -196,8 +196,8 @@ const ANSWER_FIELDS = new TaggedFields<Answer>({
 export const SEND_ID = text(64)
 
 /**
- * The bytes are the id. If there are tagged fields, they come first, after a 0 with which no id
- * begins.
+ * A send's name. Usually the bytes are just the id. If there are tagged fields, the bytes are a 0
+ * (with which no id begins), the fields, and then the id.
  */
 export const NAME = stored<Codec<SendName>>({
   write(to, name) {

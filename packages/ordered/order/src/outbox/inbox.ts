@@ -14,10 +14,10 @@
 // number below which that group has all its answers. A record that lies below the floor is removed,
 // and the floor is stored instead.
 //
-// A letter is one message of a delivery. An obstacle is a transient ("passing") failure: it ends
-// the batch unrecorded, and the senders' group tries again. `transport.findClass` gives the version
-// that the receiver should run. If it is also given a letter, it answers that call of a query
-// function instead.
+// A letter is one message of a delivery. An obstacle is a transient failure: it is not recorded, it
+// ends the batch, and the senders' group tries again. `transport.findClass` gives the version that
+// the receiver should run. If it is also given a letter, it answers that call of a query function
+// instead.
 import {
   bareKey,
   classOfSender,
@@ -56,7 +56,9 @@ import { errorOf, isTransientFailure, type OutboxParts } from './parts.ts'
 import { counted } from './traffic.ts'
 import type { ClassResult } from './transport.ts'
 
-/** @throws Damaged */
+/**
+ * What a receiver's group has recorded of the messages from the group `senders`. @throws Damaged
+ */
 export function recordedIn(view: Readable, key: Key, senders: number, groups: number): Recorded {
   const bytes = view.read(recordKey(key, senders, groups))
   return {
@@ -65,7 +67,9 @@ export function recordedIn(view: Readable, key: Key, senders: number, groups: nu
   }
 }
 
-/** Undefined if the message has not run. */
+/**
+ * The recorded answer to a message, FORGOTTEN if it was dropped, or undefined if it has not run.
+ */
 export function answerTo(serial: Serial, { received, floor }: Recorded): Answer | undefined {
   const isOld = serial < floor || received.some(([other]) => other > serial)
   return received.find(([other]) => other === serial)?.[1] ?? (isOld ? FORGOTTEN : undefined)
@@ -82,8 +86,8 @@ interface Batch extends Delivery {
 }
 
 /**
- * After this many deliveries from a group, four times as many of its records are checked. A
- * delivery adds at most one.
+ * After every `SWEEP_EVERY` deliveries from a group, four times as many of its records are checked
+ * for removal. That keeps up, since a delivery adds at most one record.
  */
 const SWEEP_EVERY = 8
 
@@ -97,7 +101,10 @@ export class Inbox {
     this.#parts = parts
   }
 
-  /** @param reply must be held back until the log as it is then is committed */
+  /**
+   * Runs a delivery's messages, and replies with their answers.
+   * @param reply the caller must hold the reply back until all entries so far are committed
+   */
   receive(delivery: Delivery, reply: (delivered: Delivered) => void): void {
     const name = recordKey(delivery.key, delivery.group, this.#parts.groups)
     const waiting = this.#running.get(name)
@@ -118,6 +125,7 @@ export class Inbox {
     this.#continue({ ...delivery, name, answers, done })
   }
 
+  /** Collects the recorded answers up to the first message that has not run, and runs that one. */
   #continue(batch: Batch): void {
     const { letters, answers, done } = batch
     const { store, groups } = this.#parts
@@ -144,9 +152,9 @@ export class Inbox {
   }
 
   /**
-   * Looks for the answer in a stored record whose key has only one byte of the group's number. Two
-   * groups may share such a record, so it answers the messages that it lists, but says nothing
-   * about any other.
+   * With more than 256 groups, looks for the answer in a record that is stored in the narrow form,
+   * whose key has only one byte of the group's number. Two groups may share such a record. So it
+   * answers the messages that it lists, but says nothing about any other.
    */
   #sharedAnswer(
     { key, group }: Batch,
@@ -259,7 +267,7 @@ export class Inbox {
   }
 }
 
-/** Repetitions that may wait for a delivery. */
+/** The most retries of a delivery that may wait for it. */
 const WAITING = 4
 
 const REPEATED = sendError('BUSY', 'an earlier attempt is still running')
@@ -270,8 +278,8 @@ const RETIRING: Failure = {
 }
 
 /**
- * Stands in for an answer that is no longer recorded. A valid leader asks for one only after a
- * forced recovery, or damage at all members.
+ * Stands in for an answer that is no longer recorded. A current leader asks for such an answer only
+ * after a forced recovery, or after damage at all members.
  */
 const FORGOTTEN: Answer = {
   error: sendError(
@@ -301,6 +309,7 @@ function floorIn(view: Readable, group: number, groups: number): Serial {
   return bytes === undefined ? '' : SERIAL.decode(bytes)
 }
 
+/** Splits the result of a class lookup into the request's `instance` field, and its failure. */
 function split(
   found: ClassResult | undefined
 ): [instance: { instance?: InstanceTerms }, noClass?: Failure] {

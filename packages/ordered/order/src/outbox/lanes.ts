@@ -9,7 +9,7 @@ import { CountMap, type Millis } from '@halley/basics'
 
 /**
  * Works on the first items of a lane, and deletes those that it is done with. It calls `done` once,
- * with the lane's pause.
+ * with how long the lane is to pause before it is served again.
  */
 export type Serve<T> = (items: Set<T>, done: (pauseMs: Millis) => void) => void
 

@@ -103,16 +103,17 @@ const WEBHOOK_SLOTS = 32
 const REQUEST_SLOTS = 256
 
 /**
- * A webhook that takes longer than this marks its sender as slow for that destination, until
- * another takes less. So senders whose webhooks hang compete only with each other. The slow webhook
- * itself gives up its slot, as long as fewer than LINGERING have done so.
+ * A webhook that takes longer than this marks its sender as slow for that destination, until one of
+ * its webhooks takes less. Slow senders have a pool of their own, so senders whose webhooks hang
+ * compete only with each other.
  */
 const PROMPT_MS = 1_000
+/** A webhook that turns out slow gives up its slot and "lingers", if fewer than this many do. */
 const LINGERING = 128
 
 /**
- * A 409 usually means that an earlier attempt is still running at the destination. One that lasts
- * longer than this is a real conflict.
+ * A 409 usually means that an earlier attempt is still running at the destination. If the 409s last
+ * longer than this, they are a real conflict.
  */
 const OVERLAP_MS = 3_600_000
 
@@ -139,8 +140,8 @@ export class Outbox {
   readonly dead: DeadLetters
   readonly #parts: OutboxParts
   /**
-   * One pool for each receiving group and each destination, so that one that is down holds up no
-   * other. One more is for the answers.
+   * The pools of lanes, by name. Each receiving group and each destination has its own, so that one
+   * that is down holds up no other. One more pool runs the answers.
    */
   readonly #pools = new Map<string, Lanes<Entry>>()
   readonly #timers = new Deadlines<() => void>()
@@ -148,9 +149,9 @@ export class Outbox {
   readonly #unanswered = new Set<Entry>()
   /** The senders that count as slow for a destination, by `paceOf`. */
   readonly #slow = new LruMap<string, true>(40_000)
-  /** Slow requests in flight that have given up their slots. */
+  /** The number of slow webhooks in flight that have given up their slots. */
   #lingering = 0
-  /** Another member takes over, because this one's copy is damaged. */
+  /** Set once this member has found its copy damaged, and is leaving the group to another. */
   #isRetiring = false
 
   constructor(parts: OutboxParts) {
@@ -159,7 +160,8 @@ export class Outbox {
     this.dead = new DeadLetters(parts)
     const inherited = [...this.pending.entries]
     for (const entry of inherited) entry.isInherited = true
-    // The log may end with entries of earlier terms that are not committed yet.
+    // Nothing is sent before this term's first commit, because the log may end with entries of
+    // earlier terms that are not committed yet.
     this.#afterCommit(() => {
       for (const { serial, damage } of this.pending.damaged) {
         if (!this.#isLost(damage)) return
@@ -259,8 +261,8 @@ export class Outbox {
 
   /**
    * Puts dead letters back into the outbox, and returns how many. Each gets a new serial number, so
-   * a repeated query finds none of them. A send stays if its failure still waits for onAnswer,
-   * which must not hear of the success first.
+   * a repeated query finds none of them. A letter stays dead while its failure still waits for
+   * onAnswer, because onAnswer must not hear of a success before the failure.
    * @throws Damaged
    */
   revive({ serials, withNewIds }: FieldsOf<'revive'>): number | Failure {
@@ -317,8 +319,8 @@ export class Outbox {
    */
   replaced(key: Key): void {
     const entries = this.pending.of(key)
-    // Their sender is gone. A send that stayed for its answer would keep out the imported one with
-    // the same id.
+    // Their sender is gone, so they need no onAnswer. A send that stayed in the outbox for its
+    // answer would keep out the imported send with the same id.
     for (const entry of entries) entry.envelope = { ...entry.envelope, wantsAnswer: false }
     this.cancel(entries, 'an import has replaced its sender')
     this.dead.forget(bareKey(key))
@@ -377,6 +379,7 @@ export class Outbox {
     })
   }
 
+  /** Puts a send into the lane for its next step: onAnswer, a request, a webhook or a delivery. */
   #enqueue(entry: Entry): void {
     const { kind, to, from, isAnswered } = entry.envelope
     if (entry.isRemoved) return
@@ -449,8 +452,9 @@ export class Outbox {
     transport.deliver(
       { key, group, floor: first(this.#unanswered).serial, letters },
       this.#whileLeading((result: Delivered | Failure) => {
-        // The receiver's group may have marked a consistent snapshot before it ran the messages.
-        // Its answers are fetched again after the pause.
+        // During a pause the answers are ignored, and are fetched again afterwards. The receiver's
+        // group may have marked its consistent snapshot before it ran the messages, and this
+        // group's snapshot must not have answers to them.
         if (this.#parts.isPaused() || first(lane).isRemoved) return done(0)
         const { answers, obstacle } =
           'code' in result ? { answers: [], obstacle: errorOf(result) } : result
@@ -472,7 +476,8 @@ export class Outbox {
   #post(lane: Set<Entry>, free: Done, isSlow: boolean): void {
     const { transport, options, counts } = this.#parts
     const entry = first(lane)
-    // The entry's next attempt may belong to the other pool.
+    // The webhook leaves its lane now, because its next attempt may belong to the other pool
+    // (prompt or slow).
     lane.delete(entry)
     if (!isSlow && this.#slow.get(paceOf(entry))) {
       this.#enqueue(entry)
@@ -501,7 +506,8 @@ export class Outbox {
       this.#later(pauseMs, () => this.#enqueue(entry))
     }
     const sender = classOfSender(from, isInstance)
-    // The leader that accepted the webhook may have had other destinations.
+    // The destination is checked again, since the leader that accepted the webhook may have had
+    // other destinations.
     if (!mayUse(options.destinations, destination, sender)) {
       this.#parts.refused('DESTINATION_UNKNOWN')
       return ended({
@@ -654,7 +660,8 @@ export class Outbox {
       ]
     })
     store.append(changes)
-    // The event of a response follows it in the log, so it need not wait for the commit.
+    // A request's onAnswer need not wait for the commit, because its entry follows this one in the
+    // log.
     if (settled.every(([{ envelope }]) => envelope.kind === 'request')) {
       for (const [entry] of settled) this.#enqueue(entry)
       return done(0)
@@ -711,8 +718,8 @@ export class Outbox {
     /** Whether onAnswer needs no further attempt. */
     let isOver = false
     entry.triedSince ??= now()
-    // A transient failure is free only for FREE_RETRY_MS. After that it counts like any other, as
-    // when a handler always runs out of time.
+    // For the first FREE_RETRY_MS, a transient failure does not count as an attempt. After that it
+    // counts like any other, as when a handler always runs out of time.
     const isRetryFree = attempts === 0 && now() - entry.triedSince < FREE_RETRY_MS
     begin({
       request: {
@@ -743,7 +750,8 @@ export class Outbox {
         if (isOver || entry.isRemoved) return done(0)
         if (failure === undefined || (isRetryFree && isTransientFailure(failure)))
           return done(ANSWER_PAUSE_MS)
-        // A deploy may fix the handler. The sender's later answers do not wait for that.
+        // The answer leaves its lane during the backoff, so the sender's later answers do not wait
+        // for it. A deploy, which may fix the handler, ends the backoff (`upgraded`).
         lane.delete(entry)
         const retry = (): void => {
           cancel()
@@ -815,6 +823,7 @@ export class Outbox {
     return jitteredBackoffMs(backoff, attempts, entry.serial)
   }
 
+  /** Counts, reports and records that a send, or its onAnswer, has failed for good. */
   #giveUp(entry: Entry, error: SendError): Change[] {
     const { transport, counts } = this.#parts
     const { kind, from, to, method } = entry.envelope
@@ -848,7 +857,7 @@ export class Outbox {
     })
   }
 
-  /** Undefined if the records are damaged. */
+  /** Runs a read of a send's records. Returns undefined if they are damaged. */
   #read<T>(read: () => T): T | undefined {
     try {
       return read()
@@ -860,7 +869,7 @@ export class Outbox {
     }
   }
 
-  /** Whether no member has the record. Otherwise one that has it takes over. */
+  /** Whether no member has the damaged record intact. If one may, this leader begins to retire. */
   #isLost({ isLocal }: Damaged): boolean {
     this.#isRetiring ||= isLocal && this.#parts.damaged()
     return !this.#isRetiring
@@ -935,7 +944,7 @@ const STILL_RUNNING = sendError(
 
 const NO_ANSWER = sendError('TIMEOUT', "the receiver's leader gave no answer")
 
-/** Names the requests of one sender to one destination. */
+/** The key in `#slow`: the webhook's destination and sender. */
 function paceOf({ envelope }: Entry): string {
   return `${envelope.to} ${senderOf(envelope)}`
 }
@@ -958,8 +967,8 @@ function isRepetition({ envelope, isInherited }: Entry): boolean {
 }
 
 /**
- * The number of the current attempt, from 1. Waiting for an earlier attempt uses up none: that one
- * may yet succeed.
+ * The number of the current attempt, from 1. Attempts that met a 409 are not counted, because they
+ * only waited for an earlier attempt, which may yet succeed.
  */
 function attemptNumber({ envelope, conflicts = 0 }: Entry): number {
   return envelope.attempts + 1 - conflicts

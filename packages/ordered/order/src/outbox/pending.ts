@@ -83,22 +83,22 @@ function emptyBox(): Box {
 
 type Address = Pick<Envelope, 'kind' | 'to'>
 
-/** What may wait. The envelopes of a full group take about 10 MB of memory. */
+/** The most sends that may wait. The envelopes of a full group take about 10 MB of memory. */
 const LIMITS = {
   object: { sends: 2_000, bytes: 8 * 1024 * 1024 },
   group: { sends: 20_000, bytes: 64 * 1024 * 1024 }
 }
 
 /**
- * Messages and answers may fill an outbox this much further. Clients are refused first, so that
- * work in progress can finish.
+ * Events that handle a message or an answer may fill an outbox to this multiple of its limits. So
+ * clients are refused first, and work in progress can finish.
  */
 const HEADROOM = 2
 
 /**
- * Clients may fill a group this much further with sends to targets that have less than PROMPT_SHARE
- * of its limit waiting. So a destination or a group that is down, and has filled the outbox, stops
- * no sends to others.
+ * Clients may fill a group's outbox to this multiple of its limits, but only with sends to targets
+ * that have less than PROMPT_SHARE of the limits waiting. So a destination or a group that is down,
+ * and has filled the outbox, stops no sends to others.
  */
 const RESERVE = 1.5
 const PROMPT_SHARE = 0.05
@@ -164,7 +164,7 @@ export class Pending {
     return this.nameOf(entry).wasTold === true
   }
 
-  /** The ids of what these objects have waiting. */
+  /** The ids of all waiting sends whose senders are among the senders of `sends`. */
   idsFrom(sends: readonly SavedSend[]): Set<string> {
     const senders = new Set(sends.map(({ envelope }) => envelope.from))
     const waiting = this.entries.values().filter(({ envelope }) => senders.has(envelope.from))
@@ -172,15 +172,15 @@ export class Pending {
   }
 
   /**
-   * An Idempotency-Key. The serial number alone would not do: a group that continues from a copy of
-   * its disk uses the same ones again.
+   * A new id for a send, which is its Idempotency-Key. The serial number alone would not do: a
+   * group that continues from a copy of its disk uses the same numbers again.
    */
   newId(serial: Serial): string {
     const { secret, actor, group, store } = this.#parts
     return idFrom(`${secret} ${actor} ${group} ${serial} ${store.time}`)
   }
 
-  /** Includes the sends of deleted objects with this key. */
+  /** The waiting sends of a key, including those of deleted objects that had this key. */
   of(key: Key): Entry[] {
     const from = bareKey(key)
     return [...this.entries].filter(({ envelope }) => envelope.from === from)
@@ -281,7 +281,7 @@ export class Pending {
 
   /**
    * Takes over a send from an export, or a dead letter.
-   * @param born of the object that gets its answer
+   * @param born the life of the object that gets the send's answer
    */
   restore(send: SavedSend, born: string, serial: Serial): { entry: Entry; changes: Change[] } {
     const { envelope, answer } = send
@@ -360,7 +360,9 @@ export class Pending {
     return this.#withoutFailure(serial)
   }
 
-  /** An id stays as long as its send waits or is shown as failed. */
+  /**
+   * The changes that forget a failure. They remove the send's id too, unless the send still waits.
+   */
   #withoutFailure(serial: Serial): Change[] {
     const isWaiting = this.#serials.has(serial)
     return [[OUTBOX_KEYS.failed + serial, null], ...(isWaiting ? [] : this.#withoutId(serial))]
@@ -436,8 +438,8 @@ export class Pending {
 const UNTRIED = { attempts: 0, isAnswered: false, error: undefined }
 
 /**
- * Sends outlive their sender. A later object with its key is another sender, with its own limits
- * and turns.
+ * The key of a sender. It includes `born`, because sends outlive their sender: a later object with
+ * the same key is another sender, with its own limits and turns.
  */
 export function senderOf({ from, born }: Pick<Envelope, 'from' | 'born'>): string {
   return `${born} ${from}`

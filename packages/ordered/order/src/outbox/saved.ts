@@ -38,8 +38,8 @@ export interface GroupName {
 }
 
 /**
- * The name of a send, which is the same under every leader. A message has no stored id, and a
- * webhook may lack one.
+ * The name of a send, which is the same under every leader. If none is stored, as for most
+ * messages, the id is derived from the group and the serial number.
  */
 export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
   return (

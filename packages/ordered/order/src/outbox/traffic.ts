@@ -9,6 +9,7 @@ import type { Readable } from '../objects/view.ts'
 import { list, pair, type TypeOf, text, whole } from '../wire/codec.ts'
 import type { Letter } from './format.ts'
 
+/** The most pairs of classes that an answer lists. */
 const PAIRS = 10_000
 
 const COUNT = stored(whole())

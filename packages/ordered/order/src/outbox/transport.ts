@@ -90,7 +90,10 @@ export type OutboxInput =
   | { readonly type: 'order.response'; readonly id: number; readonly event: ResponseEvent }
   | { readonly type: 'order.class'; readonly id: number; readonly result: ClassResult }
 
-/** The ways out of a group. Each calls `done` at most once, and never before it has returned. */
+/**
+ * Carries the messages, webhooks and requests of this node's groups. Each method calls `done` at
+ * most once, and never before the method has returned.
+ */
 export class NodeTransport {
   readonly #router: Router
   readonly #emit: (effect: OutboxEffect) => void
@@ -149,7 +152,7 @@ export class NodeTransport {
     this.#emit({ type: 'order.findClass', id, key, ...(query && { query }) })
   }
 
-  /** For the log of the sender. */
+  /** Reports a send that has failed for good, for its sender's log. */
   report(key: Key, failure: Failure): void {
     this.#emit({ type: 'order.undelivered', key, failure })
   }

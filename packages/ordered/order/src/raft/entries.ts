@@ -123,7 +123,10 @@ export const LOG_ENTRY: Codec<Entry> = {
   }
 }
 
-/** @param bytes of an entry that has been checked @param visit gets the place of each value */
+/**
+ * Calls `visit` with each key of an entry, and with where its value lies in `bytes`.
+ * @param bytes an encoded entry that has been checked already
+ */
 function visitChanges(
   bytes: Uint8Array,
   visit: (key: string, start: number, end: number) => void
@@ -154,8 +157,11 @@ function valueIn(bytes: Uint8Array, start: number, end: number): Uint8Array | nu
  */
 export class LastValues {
   readonly values = new Map<string, Uint8Array | null>()
-  /** The key, start and end of each change of the current entry. */
+  /**
+   * Three items for each change of the entry that is being added: key, start and end of the value.
+   */
   readonly #places: (string | number)[] = []
+  /** How many items of `#places` are in use. The array is reused from entry to entry. */
   #found = 0
 
   addEarlier(entry: Entry): void {

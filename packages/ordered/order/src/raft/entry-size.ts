@@ -42,12 +42,12 @@ export function eventRoom(members: Members): EntrySize {
 }
 
 /**
- * The most changes in an entry that can be read. A stored one has under 25,000, each saved for up
- * to four snapshots.
+ * The most changes in an entry that can be read. A stored entry has under 25,000 changes of its
+ * own, and may save the former value of each for up to four snapshots.
  */
 export const READ_CHANGES = 125_000
 
-/** At most what the lengths of a key and a value take. */
+/** An upper bound on the bytes that encode the lengths of a key and a value. */
 const LENGTH_BYTES = 6
 
 const EMPTY: EntrySize = { changes: 0, bytes: 0 }

@@ -129,12 +129,12 @@ function isDue({ index, round }: Held, commit: number, confirmed: number): boole
 }
 
 /**
- * Bytes in flight to one follower. Larger messages take another lane of the connection, where later
- * ones would overtake them.
+ * The most bytes in flight to one follower. Larger messages take another lane of the connection,
+ * where later messages would overtake them.
  */
 const WINDOW_BYTES = 48 * 1024
 
-/** Rounds in flight. Further reads share the next one. */
+/** The most rounds in flight. Further reads share the next round. */
 const ROUNDS = 4
 
 /**
@@ -166,7 +166,7 @@ export class Leader {
   #commit: number
   /** This member's own log is durable up to here. */
   #durable = 0
-  /** The last entry whose durability is awaited. */
+  /** The last entry for which the leader has asked the journal to report that it is durable. */
   #awaited = 0
   /** When new entries were last sent to all followers, and the end of the log at that time. */
   #broadcast = { at: Number.NEGATIVE_INFINITY, index: 0 }
@@ -177,7 +177,7 @@ export class Leader {
   #held: Held[] = []
   #transfer: { readonly to: MemberId; readonly until: Millis } | undefined
   #activeAt: Millis = 0
-  /** The round whose heartbeats announced quiescence. */
+  /** The round whose heartbeats announced quiescence. 0 if the group has been active since. */
   #quiesceRound = 0
   #isQuiescent = false
   /** The first round since the group was last quiescent. */
@@ -228,7 +228,8 @@ export class Leader {
   }
 
   /**
-   * Whether each follower has answered since the group was last quiescent, or has had its time to.
+   * Whether the leader's knowledge of its followers is up to date: since the group was last
+   * quiescent, each has answered, or has been silent for an election timeout.
    */
   get isFresh(): boolean {
     return this.#all(({ round, heardAt }) => round >= this.#wakeRound || this.#isSilent(heardAt))
@@ -239,7 +240,7 @@ export class Leader {
     return this.#isDeferring ? this.#broadcast.at + SPARE_DEADLINE_MS : Number.POSITIVE_INFINITY
   }
 
-  /** Answers that wait. */
+  /** The number of answers that wait for a commit or a confirmation. */
   get held(): number {
     return this.#held.length
   }
@@ -250,10 +251,11 @@ export class Leader {
   }
 
   /**
-   * Whether entries are kept for this follower. One that is behind the checkpoint gets a snapshot
-   * instead in two cases. Its disk is full, so it cannot take the entries that grow the data,
-   * whereas a snapshot includes the later deletions. Or it is silent while this node's disk is
-   * full.
+   * Whether entries are kept for this follower. If it is behind the checkpoint, it gets a snapshot
+   * instead in two cases:
+   * - Its disk is full. It cannot take the entries that grow the data, whereas a snapshot includes
+   *   the later deletions.
+   * - It is silent while this node's disk is full.
    */
   readonly #needsLog = (follower: Follower): boolean => {
     if (follower.isLost) return false
@@ -283,8 +285,8 @@ export class Leader {
   }
 
   /**
-   * Hands over if the other members have room, and a majority without this one. Returns whether it
-   * does.
+   * Hands the leadership over if the other members that have room are a majority by themselves.
+   * Returns whether it does.
    */
   yieldToRoom(): boolean {
     const to = this.members.voters.find((member) => this.#hasRoom(member))
@@ -315,6 +317,9 @@ export class Leader {
     )
   }
 
+  /**
+   * The lowest index that the followers for which `counts` holds have reached, at most the commit.
+   */
   #reached(counts: (follower: Follower) => boolean): number {
     let reached = this.#commit
     for (const follower of this.followers.values()) {
@@ -548,7 +553,7 @@ export class Leader {
 
   #mismatch(follower: Follower, { previous, hint, round }: MessageOf<'mismatch'>): void {
     const { mode, match, next, matchRound } = follower
-    // The follower lacks what it had acknowledged before this round began, so its disk has gone
+    // If the follower lacks what it had acknowledged before this round began, its disk has gone
     // back in time.
     if (previous <= match && round > matchRound) follower.isLost = true
     const isCurrent =
@@ -573,7 +578,7 @@ export class Leader {
     follower.retryAt = this.#init.now() + follower.retryMs
   }
 
-  /** What was in flight may be lost. */
+  /** Probes the follower again, because what was in flight to it may be lost. */
   #retry(follower: Follower): void {
     const { mode, heardAt } = follower
     const { now } = this.#init
@@ -609,7 +614,7 @@ export class Leader {
     this.#init.send(member, { type: 'snapshot', term: this.term, ...parts, round: this.#round })
   }
 
-  /** Returns whether it has sent something. */
+  /** Sends a streaming follower its next entries, if the window allows. Returns whether it did. */
   #stream(follower: Follower): boolean {
     const log = this.#log
     const { member, mode, match, next, isLost } = follower
@@ -628,8 +633,8 @@ export class Leader {
   }
 
   /**
-   * A heartbeat names an entry that the follower is known to have, so it cannot overtake anything.
-   * Index 0 is in every log.
+   * Sends an append without entries. Its `previous` is an entry that the follower is known to have,
+   * so it causes no mismatch if it overtakes other appends. Index 0 is in every log.
    */
   #heartbeat({ member, match, isLost }: Follower, pace: Pace): void {
     if (!isLost) this.#send(member, match < this.#log.base.index ? 0 : match, [], pace)
@@ -691,6 +696,7 @@ export class Leader {
     for (const one of held) if (isDue(one, commit, confirmed)) one.release()
   }
 
+  /** Once a change of the members is committed, takes its next step: ends the joint consensus. */
   #finishChange(): void {
     const { index, members } = this.#log.configuration
     if (this.#commit < index) return

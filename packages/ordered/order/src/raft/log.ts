@@ -60,7 +60,7 @@ const PIECE_KEYS = 2_000
  */
 const COPY_PATIENCE = 16
 
-/** Entries that one checkpoint drops. New entries wait behind their removal. */
+/** The most entries that one checkpoint drops, because new entries wait behind their removal. */
 const DROPPED = 20_000
 
 export class Log {
@@ -85,8 +85,8 @@ export class Log {
    */
   readonly isCutShort: boolean
   /**
-   * Why the entry after `last` cannot be read, if its checksum is right. A later version may have
-   * written it.
+   * Why the entry after `last` cannot be read although its checksum is right, if so. A later
+   * release may have written it.
    */
   #unreadable: string | undefined
 
@@ -177,7 +177,7 @@ export class Log {
 
   /**
    * The entries from an index on that fit into one message. Undefined if a snapshot has to replace
-   * them: they were dropped, for example.
+   * them, because one was dropped, is damaged, or is applied and too large to send.
    */
   piece(from: number): Entry[] | undefined {
     if (from <= this.#base.index) return undefined
@@ -272,8 +272,8 @@ export class Log {
   }
 
   /**
-   * The last index up to which the disk has room to apply the entries. A later entry may remove
-   * what an earlier one has set.
+   * The last index up to which the disk has room to apply the entries. It looks past entries that
+   * do not fit, because a later entry may remove what an earlier one has set.
    */
   #affordable(commit: number): number {
     const room = this.#journal.checkpointRoom
@@ -356,8 +356,8 @@ export class Log {
   }
 
   /**
-   * The state is that of a snapshot now. The log lacks the snapshot's last entry, so nothing of it
-   * is worth keeping.
+   * Begins the log again at the checkpoint of a snapshot that has been installed. The old log lacks
+   * the snapshot's last entry, so none of it is worth keeping.
    */
   restart(checkpoint: Checkpoint): void {
     this.truncate(checkpoint.index)

@@ -13,7 +13,7 @@ export type MemberId = string
 
 export const NONCE_DIGITS = 16
 
-/** More members than a node usually deals with. */
+/** The size of the caches below. A node usually deals with fewer members. */
 const REMEMBERED = 4_096
 
 export const nodeOf = memoize(REMEMBERED, (member: MemberId): NodeId => member.slice(NONCE_DIGITS))

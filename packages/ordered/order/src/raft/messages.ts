@@ -47,7 +47,7 @@ const PACES = ['busy', 'idle', 'quiescent'] as const
 
 export type Pace = (typeof PACES)[number]
 
-/** More entries or pairs than any message has. */
+/** The most entries or pairs that are read from one message. No correct message has that many. */
 const ITEMS = 10_000
 
 export interface Append {

@@ -50,13 +50,16 @@ export interface RaftInit extends MemberParts {
   readonly broken: (message: string) => void
 }
 
-/** Committed entries that may wait for the next heartbeat's checkpoint. */
+/**
+ * A checkpoint is normally made at a heartbeat. It is made at once if this many committed entries,
+ * or bytes of them, are not applied.
+ */
 const UNAPPLIED_ENTRIES = 1_000
 const UNAPPLIED_BYTES = 4 * 1024 * 1024
 
 /**
- * Uncommitted entries are kept in memory. An honest leader stops far below these limits
- * (objects/term.ts).
+ * A follower takes no more uncommitted entries than this, since they are kept in memory. An honest
+ * leader stops far below these limits (objects/term.ts).
  */
 const UNCOMMITTED_ENTRIES = 50_000
 const UNCOMMITTED_BYTES = 256 * 1024 * 1024
@@ -73,7 +76,10 @@ export class Raft {
   #commit: number
   /** The leader of the current term, as long as it is heard. */
   #leaderId: MemberId | undefined
-  /** While the group is quiescent, this lies ahead: at the time when the next heartbeat is due. */
+  /**
+   * When the leader was last heard. While the group is quiescent, this is in the future: the time
+   * when the next heartbeat is due.
+   */
   #heardAt = Number.NEGATIVE_INFINITY
   #leader: Leader | undefined
   #election: { readonly ballot: Ballot; readonly granted: Set<MemberId> } | undefined
@@ -149,8 +155,8 @@ export class Raft {
   }
 
   /**
-   * Somebody needs the group. A follower tells the others, so that the leader shows itself or is
-   * replaced soon.
+   * Ends the group's quiescence, because a request needs it. A follower tells the other voters, so
+   * that the leader shows itself or is replaced soon.
    */
   unquiesce(): void {
     if (this.#leader === undefined && this.isQuiescent)
@@ -199,7 +205,8 @@ export class Raft {
       this.#endQuiescence()
     if (message.type === 'unquiesce') return
     if (message.type === 'vote') return this.#vote(from, message)
-    // A granted pre-vote names the term that the election would have.
+    // The term of a granted pre-vote is not adopted: it is only the term that the election would
+    // have.
     if (!(message.type === 'voted' && message.ballot === 'pre' && message.isGranted))
       this.observe(message.term)
     if (message.type === 'voted') return this.#voted(from, message)
@@ -239,7 +246,10 @@ export class Raft {
     return term > message.term || isSecondLeader
   }
 
-  /** Term 0 stands for an entry that the sender has dropped. */
+  /**
+   * Whether this member has committed another entry at that index. Term 0 stands for an entry that
+   * the sender has dropped.
+   */
   #contradictsCommitted(index: number, term: number): boolean {
     return index <= this.#commit && term > 0 && (this.log.termAt(index) ?? term) !== term
   }
@@ -251,8 +261,8 @@ export class Raft {
   }
 
   /**
-   * A leader that is woken answers at once, so a follower counts as having missed one heartbeat
-   * already.
+   * Ends quiescence at this member. A follower counts as having missed one heartbeat already,
+   * because a live leader that is woken answers at once.
    */
   #endQuiescence(): void {
     const { now, times, touched } = this.#init
@@ -296,7 +306,8 @@ export class Raft {
       if (!this.#storeVote(term, from)) return
       this.#postponeElection()
     }
-    // Of two members that start at the same time, one yields. Otherwise they would split the votes.
+    // If two members campaign at the same time, the one with the higher id gives up. Otherwise they
+    // would split the votes.
     if (isGranted && from < this.id) this.#election = undefined
     const answer = {
       type: 'voted',
@@ -425,7 +436,10 @@ export class Raft {
     )
   }
 
-  /** Committed entries are the same in all logs, so they need not be compared. */
+  /**
+   * Whether the log has this entry. Committed entries are the same in all logs, so their terms need
+   * not be compared.
+   */
   #has({ index, term }: Position): boolean {
     return index <= this.#commit || this.log.termAt(index) === term
   }

@@ -67,7 +67,8 @@ export const CONNECTION_TERMS = struct({
 })
 
 /**
- * The leader begins a new stream when it cannot continue the old one. Pages are numbered from 1.
+ * How far a gateway has read: the id of a stream, and the last page that it has. Pages are numbered
+ * from 1. The leader begins a new stream when it cannot continue the old one.
  */
 export const CURSOR = struct({ stream: STREAM, page: whole() })
 

@@ -67,7 +67,9 @@ import { Stream } from './stream.ts'
 
 export interface RoomsInit extends LeaderParts {
   readonly store: Store
-  /** Whether the group can take another event. */
+  /**
+   * Whether the group has the capacity for another event. (This "room" is not a room of clients.)
+   */
   readonly hasRoom: () => boolean
   /** Runs an event. `ended` gets no response if the event was discarded. */
   readonly run: (
@@ -102,12 +104,12 @@ interface Connection {
   stored: StoredConnection
   /** The client's presence value. Set only while the room's other clients see the connection. */
   presence?: EncodedValue | undefined
-  /** Set once it is to leave. */
+  /** Why the connection leaves. Undefined until it is to leave. */
   reason?: LeaveReason
   /** Its access was taken away, so it gets no grace period. */
   isRefused?: boolean
   /**
-   * How long its client has been away. It is counted in heartbeats, and each leader begins again.
+   * How long its client has been away. It is counted in heartbeats, and each leader begins at 0.
    */
   awayMs: Millis
 }
@@ -117,7 +119,9 @@ interface Gateway {
   readonly connections: Set<Connection>
   /** Undefined if the gateway has missed something. Its next poll begins a new stream. */
   stream: Stream | undefined
-  /** Counted in heartbeats, so that a pause of this node ends no lease. */
+  /**
+   * How long it has not polled. Counted in heartbeats, so that a pause of this node ends no lease.
+   */
   silentMs: Millis
 }
 
@@ -127,10 +131,12 @@ interface Gateway {
  */
 const HIDDEN_MS = 4_000
 
-/** Runs of onLeave in flight. */
+/** The most runs of onLeave in flight. */
 const CONCURRENCY = 64
 
-/** Polls of further gateways are refused, unless they have a connection. */
+/**
+ * With this many gateways, the polls of any further one are refused, unless it has a connection.
+ */
 const GATEWAYS = 4_096
 
 export class Rooms {
@@ -142,11 +148,9 @@ export class Rooms {
    * (`roomKey`).
    */
   readonly #emptied = new Set<Key>()
-  /**
-   * Connections whose onLeave is to run now, and those for which it is tried again at the next
-   * heartbeat.
-   */
+  /** The connections whose onLeave is to run now. */
   readonly #leaving = new Set<Connection>()
+  /** The connections whose onLeave is tried again at the next heartbeat. */
   readonly #postponed: Connection[] = []
   /** What the next flush has to do for the rooms whose instances were deleted or replaced. */
   readonly #replaced: (() => unknown)[] = []
@@ -154,8 +158,8 @@ export class Rooms {
   /** Whether a stream may have something to say. */
   #isChanged = false
   /**
-   * The state that was read at the election is not known to be committed before an entry of this
-   * term is.
+   * Whether the connections that were read at the election are known to be committed. That takes a
+   * committed entry of this term, and nothing is sent before.
    */
   #isCommitted = false
   #streams = 0
@@ -172,7 +176,7 @@ export class Rooms {
       })
   }
 
-  /** Leases need heartbeats. */
+  /** Whether the rooms can do without heartbeats, which count the leases and remove the marks. */
   get isIdle(): boolean {
     return this.#gateways.size + this.#emptied.size === 0
   }
@@ -190,7 +194,7 @@ export class Rooms {
    */
   joining(key: Key, id: string): void {
     const earlier = this.#rooms.get(key)?.bySession.get(sessionOf(id))
-    // The join itself ends a grace period.
+    // An earlier connection in its grace period is left alone, since the join itself ends that.
     if (earlier === undefined || earlier.id === id || isAway(earlier.stored)) return
     this.#leave(earlier, 'lost')
     if (this.#init.hasRoom() && this.#leaving.delete(earlier)) this.#runLeave(earlier)
@@ -219,7 +223,8 @@ export class Rooms {
   /**
    * An entry has deleted or replaced the object. Its connections go with its other attachments, and
    * an import may bring others. `before` and `after` are its `born`, or undefined for no object.
-   * The change waits for the commit and the next flush, and spares a room of yet another life.
+   * The room changes only after the commit, at the next flush. If it belongs to yet another life by
+   * then, it is left alone.
    */
   replaced(key: Key, before: string | undefined, after: string | undefined): void {
     if (this.#init.store.view.read(roomKey(key)) === undefined) return
@@ -303,12 +308,13 @@ export class Rooms {
 
   /**
    * Adds or updates a connection from its attachment, whose `name` is a table's letter and the id.
-   * @param isLoaded it has not just joined
+   * @param isLoaded the connection was read from the state or imported, and has not just joined
    */
   #store(key: Key, born: string, name: string, bytes: Uint8Array, isLoaded = false): void {
     const [id, stored] = [name.slice(1), connectionIn(bytes)]
     const known = this.#rooms.get(key)?.connections.get(id)
-    // To its gateway, the connection has left. It continues without one.
+    // A connection whose grace period begins has left, as far as its gateway is concerned. It is
+    // added again below, without a gateway.
     if (known !== undefined && isAway(stored) && !isAway(known.stored))
       this.#detach(known, known.reason ?? 'lost')
     const isOld = isLoaded || known !== undefined
@@ -360,6 +366,7 @@ export class Rooms {
     this.#emptied.add(room.key)
   }
 
+  /** Removes all connections of the key's room, if that belongs to another life than `born`. */
   #endOtherLife(key: Key, born: string | undefined): void {
     const room = this.#rooms.get(key)
     if (room === undefined || room.born === born) return
@@ -390,7 +397,9 @@ export class Rooms {
     this.#show(connection, undefined)
   }
 
-  /** The event does nothing if the connection is no longer stored, so it may run again. */
+  /**
+   * Runs the event of onLeave. It does nothing if the connection is gone, so it may be repeated.
+   */
   #runLeave(connection: Connection): void {
     const { self, store, run } = this.#init
     const { id, room, reason = 'lost' } = connection
@@ -440,7 +449,7 @@ export class Rooms {
 
   // ── gateways ──
 
-  /** @param hasMissedNothing it has had no connection before */
+  /** @param hasMissedNothing the gateway has had no connection before, so its stream begins now */
   #addGateway(id: NodeId, hasMissedNothing: boolean): Gateway {
     const gateway: Gateway = { id, connections: new Set(), stream: undefined, silentMs: 0 }
     this.#gateways.set(id, gateway)
@@ -469,6 +478,7 @@ export class Rooms {
     gateway.stream = undefined
   }
 
+  /** Makes the gateway's stream carry the peers of a room, beginning with all present ones. */
   #follow({ stream }: Gateway, { key, connections }: Room): void {
     if (stream === undefined) return
     stream.follow(key)
@@ -509,7 +519,7 @@ export class Rooms {
     this.#changed()
   }
 
-  /** Tells the room a connection's value, or that it is gone. */
+  /** Tells the room's gateways a connection's presence value, or with undefined that it is gone. */
   #show(connection: Connection, presence: EncodedValue | undefined): void {
     const { id, room, stored, presence: before } = connection
     if ((presence ?? before) === undefined) return

@@ -122,8 +122,8 @@ export class Stream {
   }
 
   /**
-   * A gateway keeps the peers of a room only once it has heard of a join there, so they must not
-   * overtake that.
+   * The changes of peers for the next page. A room's first peers wait while a join of that room is
+   * still queued, because a gateway keeps the peers of a room only once it has heard of a join.
    */
   #nextPeers(): RoomPage['peers'] {
     const peers: RoomPage['peers'][number][] = []

@@ -6,7 +6,7 @@ import { type Codec, hex, mapped } from '@halley/model/codecs'
 export { KEY, NODE } from '@halley/model'
 export * from '@halley/model/codecs'
 
-/** The key of an ordered object. It is written without the mark of ordered keys. */
+/** The key of an ordered object. It is written as clients see it, without its internal prefix. */
 export const ORDERED_KEY = mapped(KEY, bareKey, orderedKey)
 
 /** Like `hex(16)`, for ids that are read again and again. The reader caches them. */

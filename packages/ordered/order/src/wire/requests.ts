@@ -14,7 +14,9 @@ import {
 import { OUTBOX_SUMMARY } from '../outbox/format.ts'
 import { type Codec, orUndefined } from './codec.ts'
 
-/** request, whose key lacks the mark of ordered ones · caller */
+/**
+ * request · caller. The request's key is written as clients see it, without its internal prefix.
+ */
 export const REQUEST: Codec<{ readonly request: ClientRequest; readonly caller: Caller }> = {
   write(to, { request, caller }) {
     writeRequest(to, { request: { ...request, key: bareKey(request.key) }, caller })

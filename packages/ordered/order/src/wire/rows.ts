@@ -18,7 +18,7 @@ const BOUND = checked(
 export const ROW_SPAN = struct({ after: BOUND, before: BOUND, reverse: DEFAULT_FALSE })
 
 /**
- * In front of the key of a connection. No UTF-8 text has this byte, so it begins the key of no row.
+ * The byte in front of a connection's key. No UTF-8 text has it, so no row's key begins with it.
  */
 const CONNECTION_MARK = 0xff
 
