@@ -1,6 +1,6 @@
 // @halley/classes: classes, and what is built on them: calls, queries, rooms, workflows and
-//   releases. All are clients of the cores, so a real node and a simulated one share them. Start
-//   reading at calls/calls.ts.
+// releases. All are clients of the cores, so a real node and a simulated one share them. Start
+// reading at calls/calls.ts.
 
 export { proveOwner } from '@halley/local-client'
 export { ClassActivity } from './activity/activity.ts'

@@ -94,8 +94,8 @@ export class ClassActivity implements Activity {
   async disks(): Promise<Disks> {
     const { self, mayRead } = this.#parts
     const { reports, silent } = await this.#askAll(() => ({}))
-    // An undo checks the free space first (tools/exports/src/undo/bring-back.ts). So reports of
-    // untrusted nodes are ignored, or they could stop it.
+    // Reports of untrusted nodes are ignored. An undo checks the free space first
+    // (tools/exports/src/undo/bring-back.ts), and a false report could stop it.
     const strangers = [...reports.keys()].filter((node) => node !== self && !mayRead(node))
     const disks = [...reports].flatMap(([node, { freeBytes }]) =>
       freeBytes === undefined || strangers.includes(node) ? [] : { node, freeBytes }
@@ -130,7 +130,8 @@ export class ClassActivity implements Activity {
       characters += id.length + text.length
       return at === 0 || characters <= PAGE.characters
     })
-    // Without a line the cursor stays, and the same loss would be reported again and again.
+    // A loss is reported only together with lines. Without a line the cursor stays, and the same
+    // loss would be reported again and again.
     return { ...NOTHING, lines, hasMore: lines.length < all.length, lost: lost && lines.length > 0 }
   }
 

@@ -40,7 +40,8 @@ export class Tally {
   readonly #classes = new Map<string, ClassTally>()
 
   /**
-   * @param methods those of the class. A caller may make a name up, and such calls are not counted
+   * Counts a call of a method of the class `name`.
+   * @param methods the class's methods. A caller may make a name up, and such calls are not counted
    */
   called(
     name: string,
@@ -69,8 +70,10 @@ export class Tally {
   }
 
   /**
+   * Counts a failure in the instance `id` of the class `name`.
+   * @param source the method, or the event, such as `timer`
    * @param failure as the cores have it, with `details`, or as the sandbox has it, with the same
-   *   fields at its top
+   *   fields at its top level
    */
   failed(name: string, id: string, source: string, failure: Failure, at: number): void {
     const fields: Record<string, unknown> = { ...failure, ...failure.details }
@@ -116,7 +119,7 @@ export class Tally {
   }
 }
 
-/** Makes a copy, because a slice would keep the whole text in memory. */
+/** Truncates a text. It makes a copy, because a slice would keep the whole text in memory. */
 function cut(text: unknown): string {
   return Buffer.from(String(text).slice(0, TALLY_LIMITS.characters)).toString()
 }

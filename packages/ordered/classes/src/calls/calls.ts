@@ -98,8 +98,8 @@ export class Calls {
       const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
-      // While an undo holds the class, calls wait. An emit (a room's call that writes nothing) need
-      // not, nor the access check, which is an emit.
+      // While an undo holds the class, calls wait. An emit (a room's call that writes nothing) does
+      // not wait, and a room's access check is an emit too.
       if (record.heldUntil !== undefined && room?.connection?.event !== 'emit')
         record = await this.#afterHold(name, record)
       const { version, hash } = targetOf(record, key)
@@ -152,7 +152,8 @@ export class Calls {
       return await client.call(key, call, options)
     } catch (error) {
       if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
-      // A user with an own key is charged by address, because anybody can make any number of keys.
+      // A user with a JWT is charged as that user. Any other is charged by address, even one who
+      // signs with a key, because anybody can make any number of keys.
       const { jwt, address } = options
       this.#chargeCreation(
         error,
@@ -164,8 +165,8 @@ export class Calls {
   }
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
-    // The arguments are taken now, but wrong ones are reported by the first result, like all
-    // errors.
+    // The arguments are encoded now, since the caller may change them later. Wrong ones are
+    // reported by the first result, like all errors.
     const payload = new Promise<Value>((resolve) => resolve(decodeBoxed(payloadOf(method, args))))
     payload.catch(() => 'the watch may never be read')
     return abortable(
@@ -243,8 +244,9 @@ export class Calls {
   }
 
   /**
-   * Aborts `outdated` when the class gets a new version, because an instance that does not exist
-   * yet would not notice the deploy.
+   * Watches the instance while the class's version stays the same. It aborts `outdated` when the
+   * class gets a new version, because an instance that does not exist yet would not notice the
+   * deploy.
    */
   async *#changesOfVersion(
     name: string,
@@ -285,7 +287,10 @@ export class Calls {
     }
   }
 
-  /** A watch outlasts an outage, so it reports that the catalog cannot be read, and tries again. */
+  /**
+   * Finds the class's record. A watch outlasts an outage, so while the catalog cannot be read, this
+   * yields the error and tries again.
+   */
   async *#recordToWatch(
     name: string,
     signal?: AbortSignal

@@ -11,7 +11,7 @@ import type { Classes } from '../classes/api.ts'
 import type { Catalog } from '../classes/catalog.ts'
 import { takesCalls } from '../classes/record.ts'
 
-/** Cookies belong to the origin, not to a class. */
+/** Request headers that the instance does not see. Cookies belong to the origin, not to a class. */
 const WITHHELD = /^(cookie2?|proxy-authorization|sec-websocket-.*|halley-.*)$/
 
 /**

@@ -19,14 +19,14 @@ import type { ClassParts } from '../classes/parts.ts'
 import { latestOf, targetOf } from '../classes/record.ts'
 
 /**
- * The key of the instance or the query functions that read, and the address of the watcher who pays
- * for following.
+ * The reader: `object` is the key of the instance or of the query functions that read. `address` is
+ * that of the watcher, who pays for following the reads.
  */
 export type Reader = Pick<Caller, 'address'> & { readonly object: string }
 
 /**
- * The pause before the reader runs again if a read differs at once. It may do so each time, as when
- * the node has no room for its watch.
+ * The pause before the reader runs again if a read differs as soon as it is watched. That may
+ * happen each time, as when the node has no room for the read's watch.
  */
 const REPEAT_MS = 250
 
@@ -40,8 +40,8 @@ export class InstanceReads {
   }
 
   /**
-   * For a query function. The reads of a method begin at its leader
-   * (node/node/src/cores/ordered.ts).
+   * Makes a read for a query function. The reads of a method do not pass here: they begin at its
+   * leader (node/node/src/cores/ordered.ts).
    */
   async read(read: InstanceRead, object: string): Promise<ClientResponse> {
     const found = await receiverOf(this.#catalog, read.key)
@@ -53,8 +53,8 @@ export class InstanceReads {
   }
 
   /**
-   * Charges a visitor for a run of a watched method that has read, also if its result is the same
-   * as before.
+   * Charges a visitor for one run of a watched method that has read other instances. It is charged
+   * even if the result is the same as before.
    * @param path `CLASS/ID/METHOD`
    */
   charge(
@@ -70,8 +70,9 @@ export class InstanceReads {
   }
 
   /**
-   * Resolves with true when the read gives another result or a final failure, and with false on a
-   * temporary one, or if its watch ends or `stop` aborts.
+   * Watches a read until the reader has to run again. Resolves with true when the read gives
+   * another result or a final failure. Resolves with false on a temporary failure, when the watch
+   * ends, or when `stop` aborts.
    */
   async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<boolean> {
     for (let isFirst = true; !stop.aborted;) {
@@ -86,7 +87,8 @@ export class InstanceReads {
           if (!isSame && isFirst) {
             await this.#parts.sleep(REPEAT_MS)
             // Another result at the same revision comes from a deploy, or from a method that reads
-            // the clock. Only the latter keeps changing.
+            // the clock. A second read tells them apart: if it differs again, the method reads the
+            // clock, which does not count as a change.
             if (response.ok && revision === seen.revision) {
               const again = await this.read(seen, reader.object)
               isSame = again.ok && seenRead(seen, again).digest !== digest
@@ -202,8 +204,8 @@ function nameOf({ key, payload, digest }: SeenRead): string {
 }
 
 /**
- * Marks an error that a method or a query function has thrown after reading other instances. It
- * withdraws the last value of a watch.
+ * Marks an error that a method or a query function has thrown after reading other instances. Such
+ * an error withdraws the last value of a watch (`withdrawsValue`).
  */
 export function afterReads(error: HalleyError, reads: number): HalleyError {
   if (reads === 0 || error.details.method === undefined) return error

@@ -4,7 +4,8 @@
 //
 // The sweep waits for the end of the import, because an upgrade needs the former code and may send,
 // and both code and sends can arrive after the instance. The importing node marks the class in the
-// catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
+// catalog (`isImporting`), and keeps renewing that mark. If the node dies, the other nodes stop
+// waiting.
 //
 // The catalog has the record of each class (record.ts). A seed is a hand-written entry, which
 // `Seeds` turns into an instance. On an open network, the nodes that store an instance refuse its
@@ -62,7 +63,9 @@ export class Arrivals {
 
   /**
    * Checks an entry of an import against the classes, and changes nothing.
-   * @param key marked as ordered, if the object is
+   * @param key in the form of `orderedKey`, if the object is ordered
+   * @param whileHeld the import relies on a hold of the key's class, and fails if that is running
+   *   out
    */
   readonly admit = async (
     key: string,
@@ -110,7 +113,8 @@ export class Arrivals {
         ownership
       )
     const adopt = (one: Value) => (isPlainObject(one) ? adopted(parts, what, one, ownership) : one)
-    // A list without an owner's key belongs to the node that has stored it.
+    // A list without an owner's key belongs to the node that has stored it. A version's field
+    // `owner` names that node, not the holder of a key.
     const owned = versions.map((one) => ({
       ...one,
       ...(Array.isArray(one.value) && { value: one.value.map(adopt) }),
@@ -119,7 +123,12 @@ export class Arrivals {
     return { versions: owned, ownerProof: parts.open && proofOf(parts, ownership) }
   }
 
-  /** Runs one step of an import. @param key marked as ordered, if the object is */
+  /**
+   * Runs one step of an import. If the step brings an instance that needs a sweep, its class is
+   * marked first. If the replicas refuse the step with NO_IMPORTER, this node is named as an
+   * importer, and the step runs again.
+   * @param key in the form of `orderedKey`, if the object is ordered
+   */
   readonly importing = async <T>(
     step: () => Promise<T>,
     key = '',
@@ -145,8 +154,9 @@ export class Arrivals {
   }
 
   /**
-   * Names this node in the catalog, so that the replicas take its imports (guard.ts). They do not
-   * get the owner's proof instead, because any of them could then act as the owner.
+   * Names this node in the catalog as an importer of the class, so that the replicas take its
+   * imports (guard.ts). Sending them the owner's proof instead would let any of them act as the
+   * owner.
    */
   #becomeImporter(name: string, ownership: Ownership): Promise<void> {
     const { self, wall } = this.#parts
@@ -196,6 +206,7 @@ export class Arrivals {
       )
   }
 
+  /** The class of an imported instance, if the instance has another version or is migrating. */
   #classToSweep(key: string, versions: readonly ExportedVersion[]): string | undefined {
     const target = this.#catalog.classOf(key)
     if (target === undefined) return undefined

@@ -34,8 +34,8 @@ export class CatalogLease {
   readonly #copy: Copy
   readonly #lease: Lease
   /**
-   * What waits: the calls of ordered classes (true) and of always-writable ones (false), and each
-   * deploy.
+   * The promises that wait for the lease. The key `true` is for the calls of ordered classes, and
+   * `false` for those of always-writable ones. Each deploy is a key of its own.
    */
   readonly #waiting = new Map<boolean | Spreading, PromiseWithResolvers<void>>()
 
@@ -121,8 +121,8 @@ export class CatalogLease {
   }
 
   /**
-   * Whether most nodes and groups are reachable. By then any deploy is known, because peers
-   * announce revisions before they answer about groups.
+   * Whether most nodes and groups are reachable. If they are, this node has heard of any deploy by
+   * now, because peers announce their revisions before they answer about groups.
    */
   async #reachesMost(): Promise<boolean> {
     return (

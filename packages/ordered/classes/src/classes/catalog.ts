@@ -59,12 +59,11 @@ export class Catalog {
   /** The read in flight, and the one that follows it. */
   #reading: Promise<unknown> = Promise.resolve()
   #nextRead: Promise<Snapshot> | undefined
-  /**
-   * For `refresh`: its loop runs; it has to read once more; its last read has failed, and a warning
-   * was logged.
-   */
+  /** Whether the loop of `refresh` runs. */
   #isRefreshing = false
+  /** Whether that loop has to read once more. */
   #isRefreshWanted = false
+  /** Whether its last read has failed, so that a warning was logged already. */
   #hasFailed = false
 
   /** @param changed is called with each new revision, before that is written to the disk */
@@ -129,8 +128,8 @@ export class Catalog {
   }
 
   /**
-   * Whether an instance under this key may get the version. On an open network, a request can name
-   * any.
+   * Whether an instance under this key may get the version. On an open network a request can name
+   * any version, so the catalog has to list it.
    * @throws HalleyError, in the promise
    */
   permits(key: Key, { version, hash }: ClassVersion): true | Promise<boolean> {
@@ -248,8 +247,8 @@ export class Catalog {
   }
 
   /**
-   * Adds the classes of an exported catalog. Replacing it would drop later classes, and count
-   * versions twice.
+   * Adds the classes of an exported catalog. The catalog is not simply replaced, because that would
+   * drop later classes, and give out version numbers twice.
    */
   async import(value: Value, change?: Change, ownership: Ownership = {}): Promise<WriteResult> {
     for (;;) {
@@ -266,7 +265,7 @@ export class Catalog {
     }
   }
 
-  /** Undefined if another node has changed the catalog since the read with this context. */
+  /** Writes the catalog. Undefined if another node has changed it since the read with `context`. */
   async #write(
     records: Records,
     context: string,
@@ -355,7 +354,10 @@ interface Snapshot {
   readonly context: string
 }
 
-/** Any admitted node can write the catalog, so a malformed one must not crash the other nodes. */
+/**
+ * The well-formed records in a catalog's value. Any admitted node can write the catalog, so a
+ * malformed record must not crash the other nodes.
+ */
 export function recordsOf(value: object | null): Records {
   return new Map(
     Object.entries(value ?? {}).filter(

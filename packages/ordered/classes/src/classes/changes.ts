@@ -85,8 +85,8 @@ export async function changesOf(
 }
 
 /**
- * Warns of new methods in a canary: a client, or an upgraded instance, may call them on one that
- * lacks them. Only reads use an upgraded copy.
+ * Warns of new methods in a canary. A client, or an upgraded instance, may call them on an instance
+ * outside the canary, which lacks them. Only reads use an upgraded copy.
  */
 export function shareWarnings(
   newMethods: readonly string[] = [],
@@ -141,8 +141,8 @@ function addedEffects(before: Succeeded, after: Succeeded): string[] {
 }
 
 /**
- * The handlers that the author has written. Migrations bring an onTimer for their own timer, which
- * an upgrade clears when they are gone.
+ * The handlers that the author has written. A class with migrations gets an onTimer for their
+ * timer, which is left out: an upgrade clears that timer when the migrations are gone.
  */
 function ownHandlers({ handlers }: Succeeded, { code = '' }: Version): readonly string[] {
   return hasMigrations(code) && !/\bonTimer\(/.test(code)
@@ -215,7 +215,7 @@ async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise
   const moved = plan.renamed
     .filter(([, name]) => plan.fields.includes(name))
     .map(([field]) => field)
-  // Only an onUpgrade can take a field that both versions declare.
+  // A field that both versions declare can only be lost through an onUpgrade.
   const safe = to.fields.hasOnUpgrade
     ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
     : plan.fields

@@ -132,7 +132,8 @@ export class NodeClasses {
   constructor(parts: ClassParts) {
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.sources = new Sources(parts, this.catalog)
-    // Not a copy, because `isPrivate` and `open` change if the node meets an open network.
+    // The object is extended and not copied, because `isPrivate` and `open` change if the node
+    // meets an open network.
     this.#parts = Object.assign(parts, { sources: this.sources })
     this.guard = guardOf(parts, this.catalog)
     this.#sweeps = new Sweeps(this.#parts, this.catalog)
@@ -299,7 +300,8 @@ export class NodeClasses {
   }
 
   /**
-   * Checks a deploy before anything is stored, so that one that is refused leaves no source behind.
+   * Checks a deploy before anything is stored, so that a refused deploy leaves no source behind.
+   * `change` computes the new record from the current one, and `after` is its result for `before`.
    */
   async #plan(name: string, options: ClassOptions, rollback?: Rollback) {
     const { percent = 100, dryRun } = options
@@ -602,8 +604,8 @@ function failingAmong(timers: readonly Timer[], id: string): FailingTimer[] {
 const PAGE = 1_000
 
 /**
- * Code that differs only in the bundler's warnings stays as it is stored. A new version would
- * upgrade every instance, and end a pause.
+ * The code that a deploy stores. If it differs from the former code only in the bundler's warnings,
+ * the former is kept, since a new version would upgrade every instance, and end a pause.
  */
 function codeToStore(code: string, former: string | undefined): string {
   return former !== undefined && withoutWarnings(former) === withoutWarnings(code) ? former : code

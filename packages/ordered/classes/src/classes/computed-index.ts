@@ -21,11 +21,11 @@ export const LISTING = {
   waitMs: 5_000,
   /** How long after the last query the node keeps listing. */
   idleMs: 60_000,
-  /** The memory of one index. A listing ends where that is full. */
+  /** The memory that one computed index may take. A listing ends when it has reached that. */
   bytes: 128 * 1024 * 1024
 }
 
-/** About what the objects that hold an instance take. */
+/** About how much memory a `Row` takes, besides its entries. */
 const ROW_BYTES = 400
 
 /** What one instance has in the index once it is upgraded. */
@@ -40,8 +40,8 @@ export interface Row {
   readonly bytes: number
   readonly missing?: Correction['missing']
   /**
-   * Why it is left out, and whether that is because its upgrade fails or cannot be tried, or
-   * because it is ahead of the query's code.
+   * Present if the instance is left out of the index. `fails`: its upgrade fails. `isUntried`: its
+   * upgrade cannot be tried. `later`: its version is ahead of the query's code.
    */
   readonly leftOut?: {
     readonly reason: string
@@ -80,6 +80,7 @@ export interface Computed extends Correction {
   readonly instances: number
   /** The highest version of an instance whose upgrade fails, or 0. */
   readonly failedVersion: number
+  /** Set if the upgrade fails for most instances. */
   readonly failing: Obstacle | undefined
   /** Set if instances of a later version are left out. */
   readonly later: Misfit | undefined
@@ -103,10 +104,11 @@ export class ComputedIndex {
   readonly #rows = new Map<string, { readonly row: Row; readonly listing: number }>()
   #listings = 0
   /**
-   * The rows of earlier listings than this one are too old to answer with, and only save upgrades.
+   * The number of the oldest listing whose rows may be used in answers. Older rows are kept only to
+   * save upgrades.
    */
   #oldest = 0
-  /** What the queries wait for that came after the current listing had begun. */
+  /** The answer for the queries that arrived after the current listing had begun. */
   #next: PromiseWithResolvers<Computed> | undefined
   /** What queries get while listings are slow. */
   #provisional: Computed | undefined
@@ -235,7 +237,7 @@ export function computedFrom(rows: readonly Row[]): Computed {
 
 /**
  * What the groups would have answered if they had stored the corrected index. Pages still have to
- * skip what is left out. A provisional page keeps the stored entries too, because these nominate
+ * skip what is left out. A provisional page keeps the stored entries too, because they point to
  * instances that the listing has yet to reach.
  */
 export function corrected(

@@ -87,8 +87,8 @@ function instanceFailure(
   caller: string
 ): Failure | undefined {
   const record = catalog.records.get(catalog.nameOf(request.key))
-  // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so
-  // this node must know of the removal.
+  // A request for an instance names a version of its class, and a mode. The mode `remove` skips
+  // onDelete, so it is allowed only if this node knows that the class is removed.
   const terms = 'instance' in request ? request.instance : undefined
   if (terms?.mode === 'remove') {
     const isRemoved =
@@ -167,8 +167,8 @@ function contentFailure(
 }
 
 /**
- * Whether the background work of any node could have made the change. It may drop old versions, and
- * give the latest a higher number.
+ * Whether a change of a record is one that any node's background work could have made, and so needs
+ * no check of the creator. Such work may drop old versions, and give the latest a higher number.
  */
 function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean {
   if (after === undefined) return false

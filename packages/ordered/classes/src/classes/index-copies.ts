@@ -63,10 +63,13 @@ const CACHED = { copies: 10_000, bytes: 64 * 1024 * 1024 }
 /** Instances that are fetched at a time. */
 const CONCURRENCY = 64
 
-/** Copies show whole instances, so the right to query does not cover them. */
+/** Copies show whole instances, so the right to query indexes does not include making them. */
 const NO_COPIES = 'this node may read indexes, but may not copy instances to upgrade them'
 
-/** The upgrade itself may well succeed, so a result without this instance is provisional. */
+/**
+ * Stands in for a copy that cannot be made. The instance's real upgrade may well succeed, so a
+ * result without this instance is provisional.
+ */
 const TOO_LARGE: Failure = { code: 'VALUE_TOO_LARGE', message: 'its rows are too large for a copy' }
 
 interface Instance {
@@ -83,7 +86,9 @@ export interface Reading {
   readonly reader: VersionView
 }
 
-/** Undefined if the upgrade deletes the instance. */
+/**
+ * An instance's state after the upgrade, or why that fails. Undefined if it deletes the instance.
+ */
 type Copy = EncodedValue | Failure | undefined
 
 /** What a node remembers of one class. */
@@ -160,8 +165,9 @@ export class IndexCopies {
     // and `failing` if the upgrade fails for most.
     const { later, failing, isProvisional } = computed
     const provisional = { ...computed, isProvisional: true }
-    // The reader answers without the later instances only if the latest code cannot answer either:
-    // it has the index, but the upgrade to it fails for most.
+    // Some instances are ahead of the reader. That is an obstacle, so that the latest code answers
+    // instead. Only if the latest code cannot answer either (it has the index, but the upgrade to
+    // it fails for most) does the reader answer, provisionally and without those instances.
     if (later !== undefined) {
       const latest = latestOf(record)
       if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return later
@@ -224,7 +230,8 @@ export class IndexCopies {
 
   /**
    * A cheaper correction, which only leaves out the instances that the sweep failed to upgrade.
-   * Undefined if the reader cannot read others too.
+   * Undefined if that is not enough, because the reader cannot use the entries of other instances
+   * either.
    */
   async #withoutFailures(
     { className, record, index, reader }: Reading,
@@ -260,8 +267,9 @@ export class IndexCopies {
   }
 
   /**
-   * The catalog names only the first failures. If there may be more, the class is listed once,
-   * without its states. Undefined if they are too many.
+   * The keys of the instances that the sweep failed to upgrade. Undefined if they are too many. The
+   * catalog names only the first failures. If there may be more, the class is listed once, without
+   * the instances' states.
    */
   async #failedKeys(
     className: string,
@@ -287,6 +295,9 @@ export class IndexCopies {
     })
   }
 
+  /**
+   * What each instance has in the index: from its stored state if that fits, or else from a copy.
+   */
   async #rowsOf(
     { className, record, index, reader }: Reading,
     instances: readonly Instance[],

@@ -5,9 +5,10 @@
 // A page reads until it is full, the entries end, or it has scanned as many as one query may.
 // Without a filter, that takes one read.
 //
-// If only a trial says that the stored entries fit (shapes.ts), or if the computed ones are
-// provisional (computed-index.ts), they merely nominate instances. The page takes the entries of
-// their upgraded copies instead. So it may miss an instance, but shows none that an upgrade hides.
+// The stored entries are not trusted if only a trial says that they fit (shapes.ts). Nor are
+// computed entries that are provisional (computed-index.ts). Such entries merely nominate
+// instances, and the page takes the entries of those instances' upgraded copies instead. So it may
+// miss an instance, but shows none that an upgrade hides.
 //
 //   position    the key of an entry: the instance's index key, followed by its id. A span is a
 //               range of positions
@@ -132,8 +133,8 @@ function remarksOn(unindexed: number, correction?: Correction): Omit<IndexCount,
 type Counted = Pick<Scan, 'unindexed' | 'correction'> & { readonly count: number }
 
 /**
- * Entries that have to be checked are counted one by one if they fit on a page, and otherwise in
- * the computed index.
+ * Counts without a filter. If the entries have to be checked (`entriesOf`), they are counted one by
+ * one as long as they fit on a page. More are counted in the computed index.
  */
 async function countSpans(
   source: IndexSource,
@@ -222,8 +223,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   const types = declaredTypes(definition)
 
   /**
-   * The positions of the stored entries that have failed their check, and the instances that it has
-   * found the index cannot hold.
+   * `refuted`: the positions of the stored entries that have failed their check. `unfit`: the ids
+   * of the instances that, as the check has found, the index cannot hold.
    */
   const [refuted, unfit] = [new Set<string>(), new Set<string>()]
   let provisional: Correction | undefined
@@ -277,7 +278,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     }
   }
 
-  /** Returns false if there is a match that has no room. */
+  /** Adds an entry to the scan. Returns false if it matches, and there is no room for it. */
   const take = (entry: Attachment): boolean => {
     const [position, value] = entry
     const bytes = position.length + value.length

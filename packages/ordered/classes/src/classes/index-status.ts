@@ -29,7 +29,10 @@ type Index = Pick<Variant, 'id' | 'definition'>
 /** Values of the wrong type are looked for on this many pages from each end of the index. */
 const SEARCHED_PAGES = 5
 
-/** @param check whether the index may be read while instances have these versions */
+/**
+ * The status of one variant of an index.
+ * @param check whether the index may be read while instances have these versions
+ */
 export async function indexStatus(
   parts: ClassParts,
   check: (versions: IndexAnswer['versions']) => Promise<Partial<Correction> | Obstacle>,
@@ -72,8 +75,9 @@ export async function indexStatus(
 }
 
 /**
- * Finds instances with a value of the wrong type, which the groups only count. Those with one in
- * the key's first field sort to an end of the index.
+ * Finds instances with a value of the wrong type, since the groups only count them. If the wrong
+ * value is in the key's first field, the entry sorts to one end of the index, so both ends are
+ * searched.
  */
 async function findMistyped(parts: ClassParts, { id, definition }: Index, wanted: number) {
   const types = declaredTypes(definition)

@@ -4,8 +4,9 @@
 //
 // A shape (shapes.ts) is what is known about the states of one version. Its `origin` is the version
 // that first had its code, so a rollback has an old one. `reader` is the shape of the new version,
-// whose queries meet instances of the `replaced` ones until all are upgraded. A misfit is the
-// reason why they cannot use the stored entries of an index, such as "adds the field rank".
+// whose queries meet instances of the `replaced` versions until all are upgraded. A misfit is the
+// reason why these queries cannot use the stored entries of an index, such as "adds the field
+// rank".
 import { HalleyError } from '@halley/local-client'
 import {
   areSameBytes,
@@ -26,8 +27,8 @@ import { fitOf, has, indexedFields, LARGE_CLASS, type Shape } from './shapes.ts'
 import type { SourceParts } from './sources.ts'
 
 /**
- * How long a trial may take: `large` once it has tried LARGE_CLASS instances, and otherwise
- * `longest`.
+ * How long a trial may take: `longest` at first, and only `large` once it has tried as many
+ * instances as make a class large (`LARGE_CLASS`).
  */
 const TRIAL_MS = { large: 3_000, longest: 10_000 }
 
@@ -96,8 +97,8 @@ export async function tryIndexes(
 }
 
 /**
- * Upgrades copies until the class or the time ends, and notes which indexed fields change. A new
- * field that gets its initial value counts as unchanged.
+ * Upgrades copies until all instances are tried or the time is up, and notes which indexed fields
+ * change. A new field that gets its initial value counts as unchanged.
  */
 async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, reader: Shape) {
   const { name, before, after, code } = deploy

@@ -49,8 +49,9 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
     if (!known.some((one) => one.id === id))
       variants.set(name, [...known, { id, definition, version }])
   }
-  // Earlier definitions count as far back as the index has had its name, and until one is known to
-  // be built.
+  // The versions are read from the latest back. An earlier definition of an index counts only if
+  // every version since has had an index of that name, and none of them is known to be built
+  // (`isIndexed`). The stable version's definitions always count.
   let names = Object.keys(definitionsOf(latestOf(record)))
   for (const version of record.versions.toReversed()) {
     const definitions = definitionsOf(version)

@@ -76,10 +76,11 @@ export interface Effort {
   omitsOutdated?: true
 }
 
-/** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
+/** How long a query waits for a build or for upgrades. */
 const BUILD_WAIT_MS = 5_000
 /** How long a deploy waits for the indexes that it has changed. */
 const DEPLOY_WAIT_MS = 10_000
+/** The backoff between the attempts of such a query or deploy. */
 const RETRY_MS = { first: 10, longest: 250 }
 
 /**
@@ -87,8 +88,9 @@ const RETRY_MS = { first: 10, longest: 250 }
  */
 const RESWEEP_MS = 60_000
 
-/** Between the notices to watchers, and after a poll that has failed. */
+/** The least time between two notices to the watchers of an index. */
 const NOTICE_MS = 200
+/** The pause after a poll that has failed. */
 const FAILED_POLL_MS = 1_000
 
 /** Between two looks at a build that replaces an index. */
@@ -175,9 +177,10 @@ export class Indexes {
   // ── queries ──
 
   /**
+   * Reads one page of an index.
    * @param only the definition that the asking code was written for. Default: any that serves
    * @param version the version of that code. Default: the latest that has the definition
-   * @param effort is added to
+   * @param effort the query's cost is added to this
    */
   async query(
     className: string,
@@ -211,7 +214,8 @@ export class Indexes {
       effort
     )
     const record = effort.omitsOutdated && this.#catalog.records.get(className)
-    // Stored code may rely on all instances or an error.
+    // Code from an earlier release may rely on getting either all instances or an error. For such a
+    // class, a count that leaves out failed upgrades is an error too.
     const breaksPromise =
       record && !meaningOf(await this.#parts.sources.get(latestOf(record).hash)).omitsFailedUpgrades
     if (isProvisional || breaksPromise)
@@ -275,7 +279,10 @@ export class Indexes {
     }
   }
 
-  /** Every node must read the cursors of every other, so the secret is in the catalog. */
+  /**
+   * The secret that seals the class's cursors. It is kept in the catalog, because every node must
+   * be able to read the cursors of every other.
+   */
   async #cursorSecret(asked: Asked): Promise<string> {
     const [record] = await this.#find(asked)
     if (record.cursorSecret !== undefined) return record.cursorSecret
@@ -287,8 +294,8 @@ export class Indexes {
   }
 
   /**
-   * Waits a few seconds for an index that cannot answer yet. A query function waits only briefly
-   * for a build, and then has the index computed.
+   * Reads the index, and retries for a few seconds if it cannot answer yet. A query function waits
+   * only briefly for a build, and then has this node compute the index.
    */
   async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
     const { steady, sleep, announce } = this.#parts
@@ -300,7 +307,8 @@ export class Indexes {
       if (!(found instanceof HalleyError)) return found
       if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found)))
         throw found
-      // Once, after the third attempt: this node or a leader may have missed a deploy.
+      // After the third attempt, the catalog is read and announced once, because this node or a
+      // leader may have missed a deploy.
       if (pauseMs === 4 * RETRY_MS.first) {
         await this.#catalog.read()
         announce(this.#catalog.revision)
@@ -353,8 +361,8 @@ export class Indexes {
         this.#copies.forget(reading)
         return { definition, answer, ...fit }
       }
-      // The latest code should be able to use the stored entries after a complete sweep. So an
-      // outdated instance may have appeared since.
+      // After a complete sweep, the latest code should be able to use the stored entries. It
+      // cannot, so an outdated instance may have appeared since.
       const isAllUpgraded = isSwept(record) && record.failures.length === 0
       if (isBuilt && isAllUpgraded && version.hash === latestOf(record).hash)
         await this.#sweepAgain(className, record)
@@ -368,8 +376,8 @@ export class Indexes {
         ...(isUnsure && { entriesOf: (ids) => this.#copies.entriesOf(reading, ids) })
       }
       if (!('entries' in fit)) return found
-      // An instance may have upgraded since the first response, which would then have its outdated
-      // entries.
+      // The groups are asked again. An instance may have upgraded since the first response, which
+      // would then have its outdated entries.
       const stored = fit.isWhole ? answer : await ask()
       if (fit.isWhole || stored.ready === stored.all)
         return { ...found, answer: corrected(fit, question, stored), correction: fit }
@@ -392,6 +400,7 @@ export class Indexes {
     return fits ? verdict : this.#copies.correct(reading, present)
   }
 
+  /** Whether a query that has met this obstacle should try again, rather than fail now. */
   async #isWorthWaiting(
     { className, index, version }: Asked,
     obstacle: HalleyError
@@ -408,13 +417,14 @@ export class Indexes {
         record.failures.length === 0 &&
         obstacle.details.failed === undefined
       )
-    // If another definition serves, the code of its version may answer instead
-    // (queries/queries.ts), unless that has lost an index.
+    // If an earlier definition serves, the code of its version may answer instead
+    // (queries/queries.ts), so waiting is needless. That code cannot answer if it has lost one of
+    // its indexes.
     const variants = this.#variantsOf(className, record)
     const earlier = variants.get(index)?.[1]
     if (version === undefined || earlier === undefined) return true
     if (Object.keys(definitionsOf(earlier.version)).some((name) => !variants.has(name))) return true
-    // Or unless that code cannot use the entries of instances that have the latest version.
+    // Nor can it answer if it cannot use the entries of instances that have the latest version.
     return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
   }
 
@@ -456,8 +466,8 @@ export class Indexes {
   // ── replacing an index ──
 
   /**
-   * The earlier query functions answer until the changed indexes are built, so a deploy waits for
-   * that. Returns its warnings.
+   * Waits until the indexes that a deploy has changed are built, because the earlier query
+   * functions answer until then. Returns a warning if that takes too long.
    */
   async untilReplaced(name: string): Promise<string[]> {
     const { steady, sleep } = this.#parts
@@ -494,6 +504,9 @@ export class Indexes {
     return [...this.#current(name).values()].some(({ length }) => length > 1)
   }
 
+  /**
+   * Waits until the class's new indexes are built, and then marks its latest version `isIndexed`.
+   */
   async #finishReplacing(name: string): Promise<void> {
     const { sleep, warn } = this.#parts
     let failures = 0
@@ -503,8 +516,9 @@ export class Indexes {
       const { version } = latestOf(record)
       try {
         const all = await this.statusOf(name, record)
-        // On an open network, this is left to a node that may ask all groups. While upgrades fail,
-        // the earlier code needs its index.
+        // The version is not marked if some groups are `silent`: on an open network, that is left
+        // to a node that may ask all groups. Nor is it marked if an index is `blocked`: while
+        // upgrades fail, the earlier code needs its index.
         if (all.some(({ silent, blocked }) => silent ?? blocked)) failures++
         else if (all.every(({ state }) => state !== 'building'))
           await this.#catalog.update(name, (now) => now && withIndexed(now, version))
@@ -577,7 +591,10 @@ function blocked({ className, index }: Asked, { misfit, ...details }: Obstacle):
   return new HalleyError('INDEX_BUILDING', message, details)
 }
 
-/** The error in place of a result that may miss instances, for a receiver that could not tell. */
+/**
+ * The error in place of a result that may miss instances, for a caller that could not be told that
+ * the result is provisional.
+ */
 export function incomplete(
   what: string,
   className: string,

@@ -1,14 +1,12 @@
 // Finds out from its source whether code uses `comet.cached`. Only such code is given a cache, or a
 // warning where it can have none.
 
-/** A bundler numbers names that it finds twice, and undoes the renaming of imports. */
+/** Matches `comet`, also with the number that a bundler appends to a name that it finds twice. */
 const COMET = String.raw`(?:globalThis\.)?comet\d*`
 
-/**
- * The names of variables that are set to `comet`, and the start of a pattern that takes `cached`
- * from an object.
- */
+/** Captures the name of a variable that is set to `comet`. */
 const ALIAS = new RegExp(String.raw`(?<![\w$])([\w$]{1,64})\s*=\s*${COMET}(?![\w$.[])`, 'g')
+/** Matches the start of a destructuring that takes `cached`, up to and including the `=`. */
 const DESTRUCTURED = String.raw`[{,]\s*cached\b[^{}]{0,200}\}\s*=\s*`
 
 /** Whether the code takes `cached` from `comet`, or from a variable that holds it. */

@@ -7,6 +7,7 @@ import { migrationProgressOf, migrationTimerOf } from '@halley/objects'
 import type { ClassStatus, Migrating, RunningMigration } from './api.ts'
 import type { ClassParts, ScannedPage } from './parts.ts'
 
+/** The most migrating instances that a status names. */
 const NAMED = 20
 /** Instances that are inspected at a time. */
 const CONCURRENCY = 16

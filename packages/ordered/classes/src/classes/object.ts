@@ -19,8 +19,8 @@ type Callable = Pick<Classes, 'call' | 'watch'>
 /** One call in the queue of an instance. */
 interface QueuedCall {
   /**
-   * A call on an idle instance gets no key, because the nodes have to store the answer of each call
-   * that has one.
+   * Undefined for a call on an idle instance. It gets no key, because the nodes have to store the
+   * answer of each call that has one.
    */
   readonly idempotencyKey: string | undefined
   readonly sent: Promise<void>
@@ -71,7 +71,8 @@ export function objectOf<T = AnyClass>(
       try {
         return (await classes.call(name, id, method, args, all)).value
       } catch (error) {
-        // The program does not know the key, so it cannot retry safely.
+        // The outcome is reported as unknown: the program does not know the key, so it cannot retry
+        // safely.
         if (idempotencyKey === undefined || !isOwn(error, 'TIMEOUT')) throw error
         throw new HalleyError(error.code, error.message, { ...error.details, outcome: 'unknown' })
       }
@@ -127,7 +128,7 @@ function copyOf(value: unknown, depth: number, copies = new Map<unknown, unknown
   if (depth > VALUE_DEPTH || !(isCollection || Array.isArray(value) || isPlainObject(value)))
     return value
   if (copies.has(value)) return copies.get(value)
-  // A cycle finds the original here.
+  // The original is entered first, so that a cycle finds it and the recursion ends.
   copies.set(value, value)
   const inner = (part: unknown) => copyOf(part, depth + 1, copies)
   let copy: unknown

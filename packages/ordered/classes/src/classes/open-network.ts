@@ -10,7 +10,7 @@ type Parts = Pick<ClassParts, 'self' | 'open'>
 
 /**
  * The warnings for a deploy on an open network.
- * @param isNew whether this is the first version, which alone gets those that apply to every class
+ * @param isNew this is the first version. Only that gets the warning which applies to every class
  */
 export function openWarnings(
   { open }: Parts,

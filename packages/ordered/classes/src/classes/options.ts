@@ -1,5 +1,5 @@
-// The options of the methods of `node.classes`. If a misspelt `dryRun` were ignored, the class
-// would be deployed.
+// The names of the options that each method of `node.classes` takes. Any other is refused: if a
+// misspelt `dryRun` were ignored, the class would be deployed.
 
 import type { OptionNames } from '@halley/basics/spelling'
 import { OWNERSHIP, refuseUnknown } from '@halley/local-client'

@@ -1,8 +1,8 @@
-// Who may change a class, or the list of releases: its creator (docs/build/deploying.md). That is
-// its owner if it has one: an Ed25519 key, whose holder can deploy through any node. Otherwise it
-// is the node that first deployed it, and in a private cluster any node. The node that takes a
-// command checks that, and so do the leaders of the groups with the catalog and the releases
-// (guard.ts).
+// Decides who may change a class, or the list of releases: only its creator
+// (docs/build/deploying.md). If it has an owner, that is the creator: the holder of an Ed25519 key,
+// who can deploy through any node. Otherwise the creator is the node that first deployed it, and in
+// a private cluster any node. The node that takes a command checks this. So do the leaders of the
+// groups that store the catalog and the releases (guard.ts).
 //
 // A program gives its own node the private key. A remote node gets a proof instead:
 //
@@ -32,8 +32,9 @@ const PROOF = /^([\w-]{43})\.(\d{1,15})\.([\w-]{86})$/
 type Parts = Pick<ClassParts, 'open' | 'wall' | 'self'>
 
 /**
- * @param what such as `the class seats`
- * @param item undefined if it does not exist yet
+ * Throws unless the request comes from the creator of `item`.
+ * @param what names it in messages, such as `the class seats`
+ * @param item the class or the list of releases. Undefined if it does not exist yet
  * @param node the node that asks
  * @throws HalleyError NOT_OWNER, OPERATOR_KEY_INVALID
  */
@@ -69,7 +70,8 @@ export function proofOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): s
 }
 
 /**
- * The owner of something new. A private cluster gives none, because its tokens say who may deploy.
+ * The owner of a new class or release: the given key. In a private cluster there is none, because
+ * its tokens say who may deploy.
  */
 export function newOwner(parts: Parts, given: Ownership = {}): { readonly owner?: string } {
   return defined({ owner: parts.open && keyOf(parts, given) })
@@ -88,9 +90,9 @@ export function newCreator(
 }
 
 /**
- * Something that an import creates. If it had an owner, it belongs to the importer's key, so that a
- * backup outlives a lost one.
- * @throws HalleyError NOT_OWNER if it would be left without one on an open network
+ * A class or a release as an import creates it. If it had an owner, it now belongs to the
+ * importer's key, so that a backup can be restored after the old key is lost.
+ * @throws HalleyError NOT_OWNER if it would be left without an owner on an open network
  */
 export function adopted<T extends ClassCreator>(
   parts: Parts,
@@ -113,9 +115,9 @@ export function ownedRelease(releases: unknown): { readonly owner: string } | un
 }
 
 /**
- * The creator of the list of releases. Only that one writes the list, so its node is the one that
- * has stored it.
- * @param stored the version that holds the list, if there is one
+ * The creator of the list of releases. Without an owner's key, it is the node that has stored the
+ * list, since only the creator writes it.
+ * @param stored the version that holds the list, if there is one. Its `owner` is that node
  */
 export function creatorOfReleases(
   releases: unknown,
@@ -124,7 +126,7 @@ export function creatorOfReleases(
   return ownedRelease(releases) ?? (stored && defined({ creator: stored.owner }))
 }
 
-/** The public key whose private one the caller holds, if any. */
+/** The public key whose private key the caller has given or proven, if any. */
 function keyOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): string | undefined {
   if (ownerKey !== undefined) return publicKeyFor(ownerKey)
   if (ownerProof === undefined) return undefined

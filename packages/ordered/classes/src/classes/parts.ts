@@ -92,7 +92,8 @@ export interface ClassParts {
   /** The time that most nodes agree on, whatever this machine's clock shows. */
   readonly wall: () => number
   /**
-   * This machine's own wall clock, which alone shows at once that it has slept. Default: `wall`.
+   * This machine's own wall clock. Only that shows at once that the machine has slept. Default:
+   * `wall`.
    */
   readonly ownWall?: () => number
   /** Resolves early when the node stops. */

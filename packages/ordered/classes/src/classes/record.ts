@@ -56,8 +56,8 @@ export interface ClassRecord
    */
   readonly creator?: string
   /**
-   * Without this, nodes of the previous release neither check the owner of a class that they store,
-   * nor send its proof.
+   * Set on a class with an owner. Nodes of the previous release check the owner of a class that
+   * they store, and send its proof, only if this is set.
    */
   readonly isGuarded?: true
   /**
@@ -177,8 +177,8 @@ export function isSwept({ state, percent, isPaused }: ClassRecord): boolean {
 }
 
 /**
- * The hold on calls (`heldUntil`), to carry over. It outlasts the deploys and imports of its undo,
- * and is never taken from an imported file.
+ * The hold on calls (`heldUntil`), to copy into a new record. A hold outlasts the deploys and
+ * imports of its undo, and is never taken from an imported file.
  */
 function holdOf(record: ClassRecord | undefined): Pick<ClassRecord, 'heldUntil'> {
   return defined({ heldUntil: record?.heldUntil })
@@ -275,8 +275,8 @@ export function deployed(
     percent,
     stable,
     ...(percent === 100 && { former: formerOf(before) ?? before.stable }),
-    // A rollback must not bring back a canary that is paused, or that has the very code which it
-    // takes back.
+    // A later rollback must not bring back a canary that is paused, or whose code is the very code
+    // that it rolls back. Such a canary is left out of `previous`.
     previous: runningOf(before.isPaused || isKnownVersion ? { ...before, percent: 100 } : before),
     state: 'upgrading',
     failures: []
@@ -392,8 +392,8 @@ export function imported(
 }
 
 /**
- * The record if an instance has a version that the catalog has lost or never had. The class
- * continues above that one.
+ * The record after a sweep has found an instance with a version that the catalog has lost or never
+ * had. The class's code gets a version number above that one.
  */
 export function withUnknownVersion(
   name: string,
@@ -408,7 +408,7 @@ export function withUnknownVersion(
   if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
   const continued = imported(name, record, { ...record, versions: [version] }) ?? record
   if (!isOpenNetwork) return continued
-  // Among strangers, only the creator adds code to a class, or widens its rollout.
+  // On an open network, only the creator may add code to a class, or widen its rollout.
   if (record.percent < 100 || record.isPaused) return record
   return { ...continued, versions: continued.versions.filter((one) => one !== version) }
 }

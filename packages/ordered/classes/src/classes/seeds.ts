@@ -2,8 +2,9 @@
 // a version that somebody has written by hand, with a value for some of the fields. Stored as it
 // is, it would be a plain value that blocks its id.
 //
-// Every version in an export has an `owner`, and a seed has none. So an object that had its key
-// before the class was deployed comes back as it was.
+// Every version in an export has an `owner` (the node that it is charged to), and a seed has none.
+// So an exported object is never mistaken for a seed: one that had its key before the class was
+// deployed comes back as it was.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { decodedRow, encodedRow } from '@halley/class-model'
 import {
@@ -83,9 +84,9 @@ export class Seeds {
   }
 
   /**
-   * Changes nothing.
-   * @param key marked as ordered, if the object is
-   * @param versions well-formed
+   * Checks an entry of an import, and returns what to store for it. It changes nothing.
+   * @param key in the form of `orderedKey`, if the object is ordered
+   * @param versions already checked to be well-formed
    * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, NOT_OWNER, and the failures of
    *   the constructor
    */
@@ -215,7 +216,8 @@ function isHandWritten({ owner }: ExportedVersion): boolean {
 }
 
 /**
- * `halley undo` replaces an instance by this before it deletes it, so that onDelete does not run.
+ * Whether the version is the placeholder with which `halley undo` replaces an instance before it
+ * deletes it, so that onDelete does not run.
  */
 function isPlaceholder(version: ExportedVersion): boolean {
   const isPlain = version.code === undefined && version.expiresAt !== undefined
@@ -293,8 +295,8 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
 }
 
 /**
- * The kind of a value, in words. Undefined for null, which says nothing about the type. On another
- * kind, methods would throw, or add 1 to "5".
+ * The kind of a value, in words. Undefined for null, which says nothing about the type. A seed's
+ * field must be of the same kind as its initial value, or methods would throw, or add 1 to "5".
  */
 function formOf(bytes: EncodedValue | undefined): string | undefined {
   const value = bytes === undefined ? null : withoutContent(bytes)

@@ -74,7 +74,10 @@ export class ShapeChecks {
     return { missing, isPresumed }
   }
 
-  /** @param code of a version that is not stored yet */
+  /**
+   * The shape of a version.
+   * @param code its code, if that is not stored yet
+   */
   async shapeOf(
     record: ClassRecord,
     given: ClassVersion & Pick<VersionView, 'indexes'>,

@@ -30,8 +30,9 @@ import { hasNewWrite, type UpgradeNotes } from '../old-data/upgrade-notes.ts'
 import type { UpgradeTrial } from './api.ts'
 
 /**
- * From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class
- * is cheap to copy, so its queries are always exact.
+ * A class with this many instances is large. Only for a large class is a trial trusted when it says
+ * that the upgrade moves no entry. A smaller class is cheap to copy, so its queries are always
+ * exact.
  */
 export const LARGE_CLASS = { instances: 1_000 }
 
@@ -63,7 +64,11 @@ export type Fit =
   /** `misfit`: what the later version does, as in `adds the field rank`. */
   | { readonly misfit: string }
 
-/** @param reader declares the index */
+/**
+ * Whether the reader's code may use the stored entries of instances of another version, by the
+ * table in the header.
+ * @param reader the version that declares the index
+ */
 export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
   if (instance.version > reader.version) {
     // Whatever the later version indexes may decide who sees the instance.
@@ -94,8 +99,8 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
 }
 
 /**
- * Like `fitOf`, for an instance whose upgrade fails. A stored bundle's notes stand in for a trial
- * on it.
+ * Like `fitOf`, for an instance whose upgrade fails, so that no trial can show what it changes. The
+ * notes in the bundles of both versions (../old-data/upgrade-notes.ts) take the trial's place.
  */
 export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   const [from, to] = [instance.notes, reader.notes]
@@ -120,7 +125,7 @@ export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   return fitOf({ ...reader, trial }, index, instance)
 }
 
-/** Undefined if an upgrade leaves this field of a state as it is. */
+/** What the later version does to a field, in words. Undefined if an upgrade leaves it as it is. */
 function changeOf(path: string, earlier: Shape, later: Shape): string | undefined {
   const field = fieldOf(path)
   const getsValue =
@@ -134,7 +139,7 @@ function changeOf(path: string, earlier: Shape, later: Shape): string | undefine
 
 /**
  * The value that an upgrade gives to a new field, or null if it gives none. Undefined unless that
- * is certain, and the same for all.
+ * value is certain, and the same for all instances.
  */
 function addedValue(path: string, earlier: Shape, later: Shape): Value | undefined {
   if (earlier.fields === undefined || later.fields === undefined || has(earlier, fieldOf(path)))

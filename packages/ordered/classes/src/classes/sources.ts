@@ -78,8 +78,8 @@ export class Sources {
   }
 
   /**
-   * Gets code that is newer than this node's catalog. If it has a unique index, the catalog is read
-   * first: a leader enforces only those that it knows.
+   * Gets code that is newer than this node's catalog. If the code has a unique index, the catalog
+   * is read before it runs, because a leader enforces only the indexes that it knows.
    */
   #getAhead(hash: string): string | Promise<string> {
     const caughtUp = (source: string) =>
@@ -89,8 +89,8 @@ export class Sources {
   }
 
   /**
-   * The code that runs an upgrade. A stored bundle gets the current logic, if that fits
-   * CLASS_BYTES.
+   * The code that runs an upgrade: the stored bundle with this release's upgrade logic in place of
+   * its own, unless that would exceed CLASS_BYTES.
    */
   #forUpgrade(hash: string, source: string): string {
     return this.#upgrading.getOrInsertComputed(hash, () => {
@@ -124,9 +124,9 @@ export class Sources {
   }
 
   /**
-   * Stores a source for `publish`, which puts it into the catalog. If the source was there already,
-   * a sweep may be about to delete it. Writing it again afterwards defeats that deletion, or undoes
-   * it.
+   * Stores a source, and then calls `publish`, which puts it into the catalog. If the source was
+   * there already, a sweep may be about to delete it. So it is written again after `publish`, which
+   * makes that deletion fail, or undoes it.
    */
   async store<T>(source: string, publish: () => Promise<T>): Promise<T> {
     const { ordered } = this.#parts.clients
@@ -157,7 +157,8 @@ export class Sources {
   }
 
   /**
-   * Stands in for a deleted source in the trial that asks for its fields.
+   * An invocation that stands in for a deleted source in the trial that asks for its fields. It
+   * replies with the fields that `keepFields` has stored.
    * @throws HalleyError `gone` if they were not kept
    */
   async #standIn(invocation: Invocation, hash: string, gone: HalleyError): Promise<Invocation> {

@@ -94,8 +94,8 @@ export class Stragglers {
 
   /**
    * The node has started, or its catalog has changed.
-   * @param turns the classes that this node has helped to sweep. Those whose sweep has ended are
-   *   removed
+   * @param turns the classes that this node has helped to sweep. This method deletes from the set
+   *   the ordered classes whose sweep has ended
    */
   review(before: Records, turns: Set<string>): void {
     for (const [name, record] of this.#catalog.records) {
@@ -106,8 +106,8 @@ export class Stragglers {
           void this.#lookThrough(name, record, RELIST_MS)
       } else if (record.state === 'current' && latestOf(record).version > 1)
         void this.#lookThrough(name, record, SETTLE_MS)
-      // Only if this node has missed the removal. Otherwise its copies may be those of an import
-      // that is about to bring the class back.
+      // The copies of a removed class are deleted only if this node has missed the removal.
+      // Otherwise they may be those of an import that is about to bring the class back.
       else if (record.state === 'removed' && earlier && (takesCalls(earlier) || !this.#hasReviewed))
         void this.#lookThrough(name, record, 0)
     }
@@ -134,7 +134,8 @@ export class Stragglers {
           if (!isDue()) return
           obstacle = (await this.#tryVisit(name, record, key)) ?? obstacle
         }
-      // Last, because the node continues to hand copies over while it lists them.
+      // The copies that were handed over come last, because the node continues to hand copies over
+      // while it lists them.
       if (record.state === 'removed')
         for (const key of this.#handedOver.values()) {
           if (this.#catalog.nameOf(key) !== name || !isDue()) continue
@@ -147,7 +148,7 @@ export class Stragglers {
   }
 
   #notice(name: string, key: Key): void {
-    // The end of the sweep makes this node look through all its copies.
+    // During a sweep, nothing is noted: when it ends, this node looks through all its copies.
     if (this.#catalog.records.get(name)?.state !== 'current') return
     const noticed = this.#noticed.get(name)
     if (noticed === undefined) void this.#visitNoticed(name, new Set([key]))

@@ -89,8 +89,8 @@ export class Sweeps {
   readonly #parts: SourceParts
   readonly #catalog: Catalog
   /**
-   * For each class that this node is sweeping or waiting to sweep, how far the sweep was, and the
-   * function that ends its pause.
+   * The classes that this node is sweeping or waiting to sweep. `stage` is how far the sweep was at
+   * this node's last turn (`stageOf`), and `wake` ends its pause.
    */
   readonly #running = new Map<string, { readonly stage: string; readonly wake: () => void }>()
   readonly #stalls = new Map<string, Stall>()
@@ -129,10 +129,11 @@ export class Sweeps {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
     let failures = 0
     const pauseMs = (): number => backoffMs(failures, PAUSE_MS.first, PAUSE_MS.longest)
-    // Whether a change of the catalog ended the last pause; the rollout whose import has had its
-    // one wait; the round whose sources were checked.
+    // Whether a change of the catalog has ended the last pause.
     let isWoken = false
+    // The rollout for whose import this node has waited already. It waits only once.
     let awaitedImport: string | undefined
+    // The round in which it last put back lost sources.
     let checkedRound: number | undefined
     for (
       let record = this.#recordToSweep(name);
@@ -150,7 +151,8 @@ export class Sweeps {
           for (const hash of hashesIn([record])) await this.#parts.sources.putBack(hash)
           checkedRound = record.round
         }
-        // The importing node begins a new round before this wait is over, unless it has died.
+        // During an import, this turn only waits. The importing node begins a new round before the
+        // wait is over, unless it has died.
         if (record.isImporting && takesCalls(record) && awaitedImport !== rolloutOf(record))
           awaitedImport = rolloutOf(record)
         // A node that has had its turn leaves the lease to the others, which the same change has
@@ -177,7 +179,8 @@ export class Sweeps {
   }
 
   /**
-   * Tells all nodes why the sweep cannot finish, so that the one that an operator asks knows it.
+   * Notes in the catalog why the sweep cannot finish, so that whichever node an operator asks knows
+   * the reason.
    */
   async #report(name: string, stall: Stall): Promise<void> {
     this.#stalls.set(name, stall)
@@ -188,15 +191,15 @@ export class Sweeps {
           : now
       )
     } catch (error) {
-      // The log has the reason. A node that cannot write the catalog cannot take the lease either,
-      // so each has a reason of its own.
+      // A failed write is ignored, since the log has the reason. A node that cannot write the
+      // catalog cannot take the lease either, so each such node has a reason of its own to show.
       if (!(error instanceof CodedError)) throw error
     }
   }
 
   /**
-   * Moves the class above an instance's version that the catalog has lost or never had. The
-   * instance would otherwise ignore deploys.
+   * If an instance has a version that the catalog has lost or never had, gives the class a higher
+   * one. The instance would otherwise ignore deploys.
    */
   async #overtake(name: string, record: ClassRecord, codes: readonly string[]): Promise<void> {
     const isOpen = this.#parts.open !== undefined
@@ -259,7 +262,8 @@ export class Sweeps {
     }
     if (retryableError !== undefined) throw retryableError
     if (!(await this.#awaitMigrations(name, record, lease))) return
-    // The update wakes the other nodes, and the next one needs the lease.
+    // The lease is released before the catalog is updated, because the update wakes the other
+    // nodes, and the next one needs the lease.
     await lease.release()
     this.turns.add(name)
     const pass = { nodes: [this.#parts.self], missing: [...missing], inUse: [...inUse], failures }
@@ -286,7 +290,7 @@ export class Sweeps {
 
   /** Resolves to false if the class has changed meanwhile, or another node has the lease. */
   async #awaitMigrations(name: string, record: ClassRecord, lease: Lease): Promise<boolean> {
-    // Listing the timers is expensive.
+    // Listing the timers is expensive, so it is skipped unless the class may have migrations.
     if (!takesCalls(record) || !record.ordered || !(await this.#mayMigrate(record))) return true
     const { scanOrdered, steady } = this.#parts
     const isMine = async () =>
@@ -348,6 +352,9 @@ export function hashesIn(records: Iterable<ClassRecord>): Set<string> {
   return new Set(versions.map(({ hash }) => hash))
 }
 
+/**
+ * The lease on the sweep of one class: an ordered value with a lifetime, which its holder renews.
+ */
 class Lease {
   readonly #parts: ClassParts
   readonly #key: string

@@ -50,7 +50,8 @@ export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[]
 }
 
 /**
- * None if the values are equal. A change inside a value is shown at the first place that differs.
+ * The change between two values, or none if they are equal. A change inside a value is shown at the
+ * first place that differs.
  */
 function changeOf(what: string, path: string, before: unknown, after: unknown): Change[] {
   if (isSame(before, after)) return []

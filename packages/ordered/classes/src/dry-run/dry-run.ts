@@ -24,7 +24,7 @@ import { Upgrade } from './upgrade.ts'
 
 /** A page ends after this time, so that no proxy gives up on its request. */
 const PAGE_MS = 5_000
-/** Kinds of differences, and of failures, on a page. */
+/** The most kinds of differences, and of failures, on a page. */
 const KINDS = 100
 
 interface Deploy {
@@ -133,8 +133,8 @@ class Report {
   }
 
   /**
-   * Tries an instance against the new indexes. An index that cannot hold it already is not
-   * reported, since that is no fault of the deploy.
+   * Tries an instance against the new indexes. If an index could not hold it before either, that is
+   * not reported, since it is no fault of the deploy.
    */
   index(id: string, before: EncodedValue, after: EncodedValue): void {
     for (const [index, other] of this.#keys.add(id, after))

@@ -41,8 +41,8 @@ import type { SourceParts } from '../classes/sources.ts'
 export const COPIED_ROWS = { bytes: 64 * 1024 * 1024 }
 
 /**
- * The most batches that are run. A migration that puts further rows into its own range would never
- * end.
+ * The most batches of migrations that are run by default. Without a limit, a migration that puts
+ * further rows into its own range would never end.
  */
 const MIGRATION_STEPS = 2_000
 
@@ -86,8 +86,9 @@ export class Upgrade {
   }
 
   /**
-   * Most upgrades leave the rows alone, so these are fetched only if a first attempt has asked for
-   * them. `skipped`: see `#rowsOf`.
+   * Upgrades a copy of the instance. Most upgrades leave the rows alone, so the rows are fetched
+   * only if a first attempt has asked for them. `skipped`: they are too large, or the instance is
+   * gone.
    */
   async try(key: string, version: StoredVersion): Promise<Upgraded | Failure | 'skipped'> {
     let usesRows = false
@@ -203,7 +204,7 @@ export class Upgrade {
     return checkSends(event, asInstance, timed, eventRules.destinations)
   }
 
-  /** Undefined if they are too large, or the instance is gone. */
+  /** A copy of the instance's rows. Undefined if they are too large, or the instance is gone. */
   async #rowsOf(key: string): Promise<Attachments | undefined> {
     const copy = new ChangedAttachments(NO_ATTACHMENTS)
     let after: string | undefined

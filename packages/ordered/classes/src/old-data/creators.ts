@@ -63,7 +63,9 @@ export class OldCreators {
   }
 }
 
-/** The stored record with the creator that a write notes, if it has none. */
+/**
+ * The stored record, with the creator that the offered record names if the stored one lacks any.
+ */
 export function withClaimedCreator(
   stored: ClassRecord,
   offered: ClassRecord | undefined

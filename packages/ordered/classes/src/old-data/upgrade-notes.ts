@@ -1,6 +1,7 @@
-// A bundle of 0.4.0 has a comment that lists what its onUpgrade writes, and that release answered
-// queries unless the list named an indexed field. Upgraded copies tell that better, so the list is
-// used only for an instance whose upgrade fails, and which therefore has no copy.
+// Reads the upgrade notes in the bundles of old releases. A bundle of 0.4.0 has a comment that
+// lists what its onUpgrade writes. That release answered queries from the stored index unless the
+// list named an indexed field. Upgraded copies show the changes better, so the notes are now used
+// only for an instance whose upgrade fails, and which therefore has no copy (../classes/shapes.ts).
 import { meaningOf } from '@halley/model'
 
 export interface UpgradeNotes {
@@ -29,7 +30,7 @@ export function upgradeNotesOf(code: string): UpgradeNotes | undefined {
 
 /**
  * Whether only the later version has a write that may reach the path.
- * @param isPrimitive code that is given the value cannot change it
+ * @param isPrimitive the field holds a primitive, so code that is given its value cannot change it
  */
 export function hasNewWrite(
   path: string,

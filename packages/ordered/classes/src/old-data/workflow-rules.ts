@@ -1,4 +1,5 @@
-// Keeps a deploy from changing the rules of a workflow unnoticed (sandbox/src/rules.ts).
+// Keeps a deploy from changing the rules of a workflow unnoticed. The rules are the revision of the
+// runtime's behaviour that its code was written for (sandbox/src/rules.ts).
 //
 // A stored version may have the rules of 0.3 or 0.4, which run the steps in a `catch` or `finally`
 // block after a cancellation. Today's rules run them only inside `comet.cleanup`, so the same
@@ -19,15 +20,20 @@ interface WorkflowCode {
 
 const CONFIRMATION = `"export const rules = '0.5'"`
 
-/** @param record the workflow before the deploy @throws HalleyError CODE_INVALID */
+/**
+ * Refuses a deploy that would change the workflow's rules without a confirmation.
+ * @param record the workflow before the deploy
+ * @throws HalleyError CODE_INVALID
+ */
 export async function checkRules(
   sources: Sources,
   name: string,
   record: ClassRecord | undefined,
   { code, rules }: WorkflowCode
 ): Promise<void> {
-  // Up to 0.9.0, the compiler gave the 0.4 rules to a file that named none. An undo deploys such
-  // code again.
+  // Code whose loaded rules differ from those that it declares is refused, unless it is a stored
+  // version. Up to 0.9.0, the compiler gave the 0.4 rules to a file that named none, and an undo
+  // deploys such code again.
   const hash = sha256(code)
   const isStored = takesCalls(record) && record.versions.some((version) => version.hash === hash)
   if (rules !== declaredRules(code) && !isStored)

@@ -93,7 +93,10 @@ export class Queries {
     })
   }
 
-  /** @param object the key of the workflow's run that calls, if one does */
+  /**
+   * Calls a query function once.
+   * @param object the key of the calling run, if a workflow makes the call
+   */
   async call(
     className: string,
     name: string,
@@ -112,7 +115,8 @@ export class Queries {
     const answer: RunHost['answer'] = async (question) => {
       const found = await ask(this.#indexes, question)
       charge(found.ms)
-      // A run's journal would keep a provisional result for good, so its step waits.
+      // A workflow is refused a provisional result, and retries its step, because its journal would
+      // keep that result for good.
       return object !== undefined && found.provisional ? refused(question, found) : found
     }
     const outcome = await this.#run(
@@ -128,8 +132,8 @@ export class Queries {
   }
 
   readonly watch: Classes['watchQuery'] = (className, name, args = [], options = {}) => {
-    // The arguments are taken now, but wrong ones are reported by the first result, like all
-    // errors.
+    // The arguments are encoded now, since the caller may change them later. Wrong ones are
+    // reported by the first result, like all errors.
     const asked = new Promise<Asked>((resolve) => resolve(askedOf(className, name, args)))
     asked.catch(() => 'the watch may never be read')
     return abortable((signal) => this.#results(asked, options, signal), options.signal)
@@ -234,7 +238,8 @@ export class Queries {
         if (refusal === undefined)
           return 'value' in result ? { ...result, isFleeting: true } : result
       }
-      // The build may have ended between the attempts, or the node may have learnt of a later
+      // If a query was refused, the latest version gets another attempt if the record has changed:
+      // the build may have ended between the attempts, or the node may have learnt of a later
       // version.
       const now = (last.refusal ?? first.refusal) ? await this.#recordFor(call) : record
       return (now === record ? first : await this.#attempt(call, latestOf(now), surroundings))
@@ -357,7 +362,8 @@ export class Queries {
 }
 
 /**
- * For stored code that relies on a query having all instances or failing (`omitsFailedUpgrades`).
+ * Makes the host refuse any answer that may miss instances, if the code is from before 0.5.0
+ * (`omitsFailedUpgrades`). Such code relies on a query having all instances or failing.
  */
 function withoutOmissions(host: RunHost, source: string): RunHost {
   const answer: RunHost['answer'] = async (question) => {
@@ -373,8 +379,9 @@ function refused({ className, index, version: { version } }: Question, { ms }: A
 }
 
 /**
- * Fails a provisional result unless its value shows that, as a page does, or whatever else the
- * function derives from `isProvisional`.
+ * Turns a provisional result into an error, unless the value itself shows that it is provisional.
+ * It does if it is a page, or if the function derives anything else from `isProvisional`. This is
+ * for callers that get only the value.
  */
 async function unlessMarkIsHidden(result: Result, name: string): Promise<Result> {
   if (!('value' in result) || result.provisional === undefined) return result
@@ -408,7 +415,8 @@ function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefi
     return earlier.find(
       ({ version }) => error.details.failed !== undefined && version === error.details.version
     )
-  // New code would misread the earlier index, which may have another order, other fields and other
+  // The index is being built, so the version that declared its earlier definition answers. The new
+  // code would misread the earlier index, which may have another order, other fields and other
   // instances.
   const definitionIn = ({ indexes }: VersionView) => JSON.stringify(indexes?.[index])
   const other = earlier.findLast((version) => definitionIn(version) !== definitionIn(tried))

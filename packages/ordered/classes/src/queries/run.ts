@@ -65,8 +65,9 @@ interface Provisional {
   /** The class whose instances may be missing. */
   readonly className: string
   /**
-   * What the value would be if no page had `isProvisional`. If that is the same value, it hides the
-   * mark. Undefined if the function would fail.
+   * The value that the function would return if no page had the mark `isProvisional`. If that
+   * equals its real value, the caller cannot see that the result is provisional. Undefined if the
+   * function would fail.
    */
   unmarked(): Promise<EncodedValue | undefined>
 }
@@ -173,7 +174,8 @@ export async function runFunction(
   }
   const { outcome, hasAsked } = await runWith(resultOf, resultOfRead)
   const cause = inputs.find((one) => one.provisional)?.provisional
-  // A run is deterministic, so a replay differs only by what the function has made of the marks.
+  // Runs the function again, with the same answers but without their `isProvisional` marks. A run
+  // is deterministic, so the replay differs only by what the function has made of the marks.
   const replay = async () => {
     const replayed = ({ id }: Call | ReadCall) => unmarkedInput(inputs, id)
     return (await runWith(replayed, replayed)).outcome
@@ -193,7 +195,10 @@ export async function runFunction(
     // retry it.
     const uncaught = failures.find((failure) => isSameError(failure, error))
     if (uncaught || !cause) return { error: uncaught ?? error }
-    // An error has no mark, and one such as "no such user" may come only from a short list.
+    // The function has thrown after a provisional answer. An error such as "no such user" may be
+    // due only to the missing instances, and cannot be marked as provisional. So it is replaced
+    // with INDEX_BUILDING, unless the replay shows that the function has taken the mark into
+    // account.
     const again = await replay()
     const isHidden =
       !again.ok &&
@@ -219,7 +224,7 @@ export async function runFunction(
   const unmarked = async () => {
     const again = await replay()
     if (again.ok) return REPLY.encoded(again.reply ?? NULL)[0] ?? NULL
-    // A sandbox that is busy has shown no difference.
+    // If the sandbox was too busy for the replay, the value counts as the same.
     return isTemporary(again.failure.code) ? value : undefined
   }
   return { value, usage: outcome.usage, isFleeting, provisional: cause && { ...cause, unmarked } }

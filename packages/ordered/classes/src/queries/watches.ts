@@ -29,7 +29,9 @@ import {
   type Surroundings
 } from './run.ts'
 
+/** The time between two rounds. */
 const ROUND_MS = 250
+/** The interval for a function whose result may change although no index does. */
 const REPEAT_MS = 1_000
 
 /**
@@ -47,8 +49,8 @@ const PARALLEL_RUNS = 32
 /** What a run gets from its call or its watch. The functions that it reads get the same. */
 export interface RunHost extends Pick<Surroundings, 'answer' | 'charge'> {
   /**
-   * Read only after the catalog, because a node that has just started has by then compared its
-   * clock with a peer's.
+   * The time of the run. It is read only after the catalog, because a node that has just started
+   * has by then compared its clock with a peer's.
    */
   readonly time: () => Millis
   /** Is told each read of an instance. */
@@ -221,8 +223,8 @@ export class Watches {
     watch.watchers.delete(payer)
     watch.watchers.add(payer)
     const askAgain = ({ question }: Asked) => this.#ask(question, round, payer)
-    // A newcomer must not get a result whose reads have changed a moment ago, so a function with
-    // reads always runs.
+    // The last result is reused if its queries give the same answers. But a function that has read
+    // instances always runs, since a newcomer must not get a result whose reads have just changed.
     if (watch.result !== undefined && watch.runAt === Infinity && watch.followed.size === 0) {
       const [before, again] = [watch.asked, watch.asked.map(askAgain)]
       const areSame = await Promise.all(
@@ -312,7 +314,10 @@ export function once(clock: () => Millis): () => Millis {
   }
 }
 
-/** A function also depends on the indexes of the functions that it reads. */
+/**
+ * Names an index. It includes the class, because a function also depends on the indexes of the
+ * other classes' functions that it reads.
+ */
 function indexOf({ className, index }: Question): string {
   return `${className}/${index}`
 }

@@ -9,7 +9,9 @@ import { type ClassParts, scan } from '../classes/parts.ts'
 const FOLDER = `${RESERVED_PREFIX}page`
 const PREFIX = `${FOLDER}/`
 
-/** A piece that is younger may belong to a deploy that is still uploading. */
+/**
+ * An unused piece is kept for this long, because it may belong to a deploy that is still uploading.
+ */
 const UPLOAD_MS = 3_600_000
 
 /** Requests in flight. */

@@ -1,9 +1,13 @@
 // The releases of a cluster's application (api.ts). Their list is one ordered value, so a page
 // changes at all nodes at once. The list of a page's files is stored like a piece of a file
 // (pieces.ts).
-// A release records the code of each class, as in `{ name: 'seats', hash: A, share: B, percent: 10
-// }`: A is the stable code, and B a canary, which 10 % of the instances get. Without a canary, the
-// last two are absent. A deploy "widens" a canary if it gives B to more instances, or to all. A
+//
+// A release records the code of each class:
+//
+//   { name: 'seats', hash: A, share: B, percent: 10 }
+//
+// A is the stable code, and B a canary, which 10 % of the instances get. Without a canary, the last
+// two fields are absent. A deploy "widens" a canary if it gives B to more instances, or to all. A
 // release is "in force" until it is rolled back, and the latest one in force is the current one. A
 // class's `previous` is its code before its last deploy.
 
@@ -37,8 +41,8 @@ import { absentPieces, readPiece, storePiece, sweepPieces } from './pieces.ts'
 type Code = Release['classes'][number]
 
 /**
- * Without `isGuarded`, nodes of the previous release neither check the owner of the list that they
- * store, nor send its proof.
+ * A release as it is stored. `isGuarded` is set if it has an owner. Nodes of the previous version
+ * of Halley check the owner of the list that they store, and send its proof, only if that is set.
  */
 type Stored = Release & { readonly isGuarded?: true }
 
@@ -211,8 +215,9 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const [stable, canary] = [hash, code.share].map((wanted) =>
         versions.findLast((one) => one.hash === wanted)
       )
-      // No deploy has corrected the current release, so its canary may have been paused or rolled
-      // back since.
+      // The current release may name a canary that has since been paused or rolled back, because
+      // only the next deploy corrects it (`beforeDeploy`). So its canary is restored only if the
+      // class still had that canary before its last deploy.
       const hasCanary =
         canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
       if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1)))
@@ -289,9 +294,9 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
 }
 
 /**
- * The list without the canaries that this deploy widens. Whoever rolls that deploy back wants to be
- * rid of its code, so the rollback ends the canary instead of returning to it. A release that has
- * only started such a canary is dropped.
+ * The list without the canaries that this deploy widens. An operator who rolls this deploy back
+ * wants to be rid of its code, so the rollback has to end the canary instead of returning to it. A
+ * release that has only started such a canary is dropped.
  */
 function withoutWidened(releases: readonly Release[], next: readonly Code[]): Release[] {
   const past = (releases.findLast(isInForce)?.classes ?? []).filter((code) =>
@@ -348,7 +353,8 @@ function beforeDeploy(
     if (!isDeployedSince(view, recorded === undefined ? current.at : 0)) return [code]
     const previous = previousOf(code.name)
     if (previous !== undefined) return [{ name: code.name, ...previous }]
-    // A stored record may lack `previous`. Then the last version counts that reached all instances.
+    // A stored record may lack `previous`. The former code is then that of the last earlier version
+    // that reached all instances.
     const former = view.versions.slice(0, -1).findLast(({ percent }) => percent === undefined)
     return former === undefined
       ? recorded

@@ -7,9 +7,10 @@
 // A connection also ends if a read stays out of reach, because its access may have been taken away
 // meanwhile.
 //
-// An `onJoin` that reads nothing, before and after a deploy, decides only about newcomers. It may
-// refuse everybody once a game has begun, and a deploy must not end that game. The same holds for
-// stored code without `rechecksConnections`.
+// If `onJoin` reads no other instance, before and after a deploy, it decides only about newcomers,
+// and no connection is checked. It may refuse everybody once a game has begun, and a deploy must
+// not end that game. The same holds for code from an earlier release, which lacks
+// `rechecksConnections`.
 //
 // A check is sent as an emit. An emit cannot write, so the error METHOD_WRITES means that `onJoin`
 // has admitted the client.
@@ -37,7 +38,7 @@ const DOCUMENT_METHOD = 'yjsRead'
 /** What a run of `onJoin` has depended on. */
 export interface Grounds {
   readonly reads: readonly SeenRead[]
-  /** Of the room's class. Undefined if it is unknown. */
+  /** The version of the room's class. Undefined if it is unknown. */
   readonly version: number | undefined
 }
 
@@ -79,9 +80,10 @@ export class Access {
   }
 
   /**
-   * Checks the connection after each change of a read or of the code. Resolves with true if a check
-   * has ended the connection.
-   * @param version of the admitting code. Undefined if the join's response was lost
+   * Checks the connection after each change of a read or of the code, until it is over. Resolves
+   * with true if a check has ended the connection.
+   * @param version the version that has admitted the client. Undefined if the join's response was
+   *   lost
    */
   async follow(version: number | undefined, check: () => Promise<unknown>): Promise<boolean> {
     const { sources, sleep, steady } = this.#parts
@@ -102,9 +104,9 @@ export class Access {
         else if (hasReadChanged || isDue) await check()
       } catch (error) {
         if (!(error instanceof HalleyError)) throw error
-        // After a deploy, every connection is checked. If an overload ended them, their joins would
-        // add to it. So a temporary failure is retried, unless a read has changed. If `onJoin`
-        // reads, that lasts for OUTAGE_MS, and then the connection ends.
+        // A temporary failure is retried, unless a read has changed. After a deploy every
+        // connection is checked, and if an overload ended them, their joins would add to it. If
+        // `onJoin` reads, the retries last for OUTAGE_MS, and then the connection ends.
         const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
         const hasRead = isFollowed || this.reads.length > 0
         // The check is sent as an emit, a call that may not write. A successful join writes, so
@@ -117,8 +119,8 @@ export class Access {
           return true
         }
       }
-      // A provider polls only a class that has a `canWrite`, so it would not notice a deploy that
-      // adds one.
+      // After a deploy, a Yjs provider is told `missed`, so that it catches up. It polls only a
+      // class that has a `canWrite`, so it would not notice a deploy that adds one.
       if (target?.version !== version && this.#isDocument) this.#connection.hear({ type: 'missed' })
       version = target?.version
       dueAt = undefined

@@ -138,8 +138,8 @@ export class Connection implements RoomConnection {
       ...(!hasUser && user),
       ...options
     }
-    // A call after the end still goes to the instance, because it may be the retry of one that has
-    // run.
+    // A call after the connection has ended still goes to the instance, because it may be the retry
+    // of a call that has run.
     return parts.call(name, instance, method, args, all, {
       connection: { id: this.id, event: 'call' }
     })
@@ -211,7 +211,7 @@ export class Connection implements RoomConnection {
     this.state = 'leaving'
     this.reason = reason
     this.onLeaving?.()
-    // Otherwise the leave follows the join or the emits that are in flight.
+    // If the join or some emits are still in flight, the leave is announced after them.
     if (hasJoined && this.#emitsInFlight === 0) this.upstream?.announce(this)
   }
 
@@ -250,7 +250,7 @@ export class Connection implements RoomConnection {
     this.#jwt?.following.abort()
     this.#jwt = { text, following }
     this.#init.parts.signIn?.follow(text, following.signal).catch((error: RoomError) => {
-      // A join fails by itself with a JWT that is invalid from the start.
+      // If the JWT is invalid from the start, the join fails by itself, so nothing is done here.
       if (following.signal.aborted || (this.state === 'joining' && error.code !== 'JWT_EXPIRED'))
         return
       this.#error = error

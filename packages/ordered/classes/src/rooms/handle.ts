@@ -51,7 +51,7 @@ export function roomOf<T>(
       }
     },
     backOff: async (failures, { reason, error }) => {
-      // The program has no other JWT to join with.
+      // If the JWT has expired, the handle gives up: the program has no other to join with.
       if (reason === 'expired' && error !== undefined) return false
       await sleep(
         reason === 'refused'

@@ -1,4 +1,5 @@
-// What rooms need from their node and its classes.
+// The services that the files of this folder need from their node and its classes. `roomPartsOf`
+// puts them together. In a node without rooms, they fail with ROOMS_UNSUPPORTED.
 import { HalleyError } from '@halley/local-client'
 import type { Calls } from '../calls/calls.ts'
 import type { Catalog } from '../classes/catalog.ts'

@@ -36,8 +36,8 @@ export class Peers {
   }
 
   /**
-   * Returns what the connections have to hear, if anything.
-   * @param isShown whether a connection has been shown the peers so far
+   * Applies the changes of a page. Returns the update for the connections, if there is any.
+   * @param isShown whether a connection has been shown the former peers, which then get GRACE_MS
    */
   take(
     { isFirst, changes }: Omit<RoomPeers, 'key'>,
@@ -111,8 +111,8 @@ function readPresence(bytes: EncodedValue): Value {
 }
 
 /**
- * Another node has encoded the value. If that node is faulty, the value is null, and the room goes
- * on.
+ * Decodes a value that another node has encoded. If that node is faulty, the value is null, and the
+ * room continues.
  */
 export function readValue(bytes: EncodedValue, limit: number, decode = decodeResult): Value {
   return unlessInvalid(() => decode(withinSize(bytes, 'the value', limit), 'the value')) ?? null

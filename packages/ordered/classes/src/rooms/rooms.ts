@@ -1,11 +1,13 @@
 // Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file
 // admits joins. A join is a call of the instance, and the connection counts as joined when the
 // stream from the leader names it (subscription.ts). The connections that one client opens in turn
-// share a session, the start of their ids. `replaces` is the id of the previous one. If `onJoin`
-// has read other instances, its verdict may change with them or with the class's code. So an
-// admitted connection is checked again after such a change (access.ts). A refused client may come
-// back with `waits`: that connection never joins, and ends as `lost` after such a change, so that
-// the client tries again.
+// share a session, the start of their ids. `replaces` is the id of the client's previous
+// connection.
+//
+// If `onJoin` has read other instances, its verdict may change with them or with the class's code.
+// So an admitted connection is checked again after such a change (access.ts). A refused client may
+// come back with `waits`: that connection never joins, and ends as `lost` after such a change, so
+// that the client tries again.
 import type { RoomHandle } from '@halley/aso/room'
 import { defined, LruMap, type Rate, TokenBucket } from '@halley/basics'
 import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
@@ -98,8 +100,8 @@ export class NodeRooms implements RoomCommands {
     // still admit the client (access.ts).
     const send = (event: 'join' | 'emit', as: CallOptions) =>
       parts.call(name, instance, JOIN_METHOD, args, as, { connection: { id, event }, onReads })
-    // The version of the class that the join was sent to. Undefined before that, and if it has
-    // succeeded without a response.
+    // The version of the class that the join was sent to. Undefined until it is sent, and if it has
+    // succeeded but its response was lost.
     let version: number | undefined
     const remember = () => this.#refusals.set(sessionOf(id), { reads: access.reads, version })
     const run = async (): Promise<void> => {
@@ -132,8 +134,8 @@ export class NodeRooms implements RoomCommands {
       if (!(error instanceof HalleyError)) throw error
       const isTransient = retryOf(error) !== 'no'
       const reads = access.reads.length
-      // With `details.reads`, the client waits for a change. After a failed check it does so even
-      // if the new code refuses before its first read.
+      // If the error has `details.reads`, the client waits for a change before it tries again.
+      // After a failed check, it should wait even if the new code refuses it before its first read.
       const isFollowed = !waits && (reads > 0 || this.#refusals.get(session) !== undefined)
       if (isFollowed) remember()
       connection.end(
@@ -226,7 +228,8 @@ export class NodeRooms implements RoomCommands {
     const { groups, catalog } = this.#parts
     const key = orderedKey(checked(() => instanceKey(name, id)))
     if (!usable(name, await catalog.find(name), catalog.records).ordered) throw notARoom(name)
-    // The catalog may have come from this node's cache.
+    // The catalog may have come from this node's cache, before the node knows the number of groups.
+    // Reading it finds the groups.
     if (groups() === undefined) await catalog.read()
     return { key, group: groupOf(key, groups() ?? 1) }
   }

@@ -34,15 +34,15 @@ import { Peers, readValue } from './peers.ts'
 const ANNOUNCE_MS = 8
 const PEERS_MS = 16
 
-/** The values of one connection are passed on at this rate at most, so large ones less often. */
+/** A connection's presence values are passed on at this rate at most, so large ones less often. */
 const BYTES_PER_MS = 32
 
 const ANNOUNCEMENT_BYTES = 256 * 1024
 
 /**
- * After this many polls in a row have timed out, the lease is over, or the group has no leader. The
- * clients had better try another gateway. Polls are counted and not time, so that a pause of this
- * node ends nothing.
+ * After this many polls in a row have failed, all connections end: the lease is over, or the group
+ * has no leader, so the clients should try another gateway. Polls are counted rather than time, so
+ * that a pause of this node ends nothing.
  */
 const FAILED_POLLS = 6
 
@@ -51,7 +51,7 @@ const RETRY_MS = 500
 
 /**
  * The stream names a join as soon as it is committed. If it has not after this time, the connection
- * has left while no stream ran.
+ * must have left while no stream ran, and counts as lost.
  */
 const UNHEARD_MS = 5_000
 
@@ -102,7 +102,8 @@ export class Subscription implements Upstream {
       connections.delete(id)
       this.#joining.delete(connection)
       this.#changed.delete(connection)
-      // The connection's join may have been committed although it has failed here.
+      // The leader is told of the leave if it knows the connection: a join may have been committed
+      // although it has failed here.
       if (this.#rooms.get(key)?.named.has(id)) this.#leave(key, id, connection.reason ?? 'lost')
     })
     if (!this.#isListening) void this.#listen()
@@ -199,7 +200,10 @@ export class Subscription implements Upstream {
           connection.end('lost', errorOf(LOST))
   }
 
-  /** Looks at all rooms, so a busy gateway does it only now and then. */
+  /**
+   * Ends the joins that the stream never named, forgets empty rooms, and drops the peers whose
+   * grace is over. It looks at all rooms, so it runs at most every TIDY_MS.
+   */
   #tidy(): void {
     const now = this.#parts.steady()
     if (now < this.#tidyAt) return

@@ -13,8 +13,8 @@ const ENDS: Readonly<Record<string, Parameters<Counters['add']>[0]>> = {
 }
 
 /**
- * Marks the failure of an expired run, which was counted when that run ended
- * (sandbox/src/guest/workflows/inheritance.js).
+ * Matches the message of a cleanup error that a run has inherited from an expired run with the same
+ * id (sandbox/src/guest/workflows/inheritance.js). That was counted when the earlier run ended.
  */
 const INHERITED = /^in an earlier run with this id, which ended at /
 
@@ -22,6 +22,7 @@ function hasCleanupFailed({ cleanupError }: Partial<RunStatus>): boolean {
   return cleanupError !== undefined && !INHERITED.test(cleanupError.message)
 }
 
+/** Adds what one event has done to the counters, from the run's state before and after it. */
 export function countRunEvent(
   counters: Pick<Counters, 'add'>,
   before: EncodedValue | undefined,
@@ -34,7 +35,8 @@ export function countRunEvent(
   if (isNew) counters.add('runsStarted')
   const hasEnded =
     to.endedAt !== undefined && (to.endedAt !== from.endedAt || to.state !== from.state)
-  // A resumed run may fail again within the same event.
+  // A run counts as resumed if its former end has been cleared, or replaced because it failed again
+  // within the same event. Cancelling a failed run (`isDismissed`) is no resume.
   const isDismissed = from.state === 'failed' && to.state === 'cancelled'
   if (from.endedAt !== undefined && to.endedAt !== from.endedAt && !isDismissed && !isNew)
     counters.add('runsResumed')

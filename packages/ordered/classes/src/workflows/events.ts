@@ -10,6 +10,7 @@ import { fieldsOfRun, rulesFor, sourceUnder } from './rules.ts'
 type Outcomes = (Outcome | Waiting)[]
 type Evaluated = Outcomes | Promise<Outcomes>
 
+/** The failures that are the fault of the workflow's own code. */
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
 
@@ -45,8 +46,8 @@ export function evaluateRun(
 }
 
 /**
- * Whether the run has left a part of its replay to this event. It would never finish if its heap
- * were dropped each time.
+ * Whether the run has left a part of its replay to this event. Its heap must then be kept, or the
+ * replay would never finish.
  */
 export function isRunBehind({ state }: Invocation): boolean {
   return 'isBehind' in fieldsOfRun(state)

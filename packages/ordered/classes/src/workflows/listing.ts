@@ -99,8 +99,8 @@ export async function listRuns(
 }
 
 /**
- * The index does not show whether a failed cleanup is that of an expired run with the same id, so
- * the runs that have one are asked.
+ * Removes `cleanupError` from the runs that have only inherited it from an expired run with the
+ * same id. The index does not show that, so each run that has one is asked for its status.
  */
 async function withOwnErrors(
   reader: RunReader,

@@ -1,6 +1,6 @@
-// Chooses the rules (the revision of the runtime's behaviour, sandbox/src/rules.ts)
-// under which an event of a workflow's run executes. A journal replays only under the rules that
-// have written it. So a run keeps its rules until it restarts, whatever code it is resumed with.
+// Chooses the rules under which an event of a workflow's run executes. The rules are a revision of
+// the runtime's behaviour (sandbox/src/rules.ts). A journal replays only under the rules that have
+// written it. So a run keeps its rules until it restarts, whatever code it is resumed with.
 
 import type { RunStatus } from '@halley/aso/run'
 import { LruMap } from '@halley/basics'
