@@ -6,7 +6,8 @@
 
 /** Marks the undefined arguments. */
 export function markUndefined<T>(args: readonly (T | undefined)[]): readonly (T | Mark)[] {
-  // Unlike most methods of arrays, these two take the holes of a sparse array for `undefined`.
+  // Unlike most methods of arrays, `includes` and `Array.from` treat the holes of a sparse array as
+  // `undefined`.
   if (!args.includes(undefined) && !hasMarks(args)) return args as readonly T[]
   return Array.from(args, (arg) =>
     arg === undefined ? { $undefined: true } : isMark(arg) ? { $undefined: arg } : arg

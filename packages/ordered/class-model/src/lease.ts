@@ -20,11 +20,11 @@ import { LruMap, type Millis } from '@halley/basics'
 import type { Failure, NodeId } from '@halley/model'
 
 /**
- * The longest that a node which is down delays a deploy. Calls wait for the catalog's group if it
- * takes longer to elect a leader.
+ * How long a lease lasts. That is also the longest that a node which is down delays a deploy. If
+ * the catalog's group takes longer than this to elect a leader, calls wait for it.
  */
 const LEASE_MS = 3_000
-/** Clocks run at slightly different rates. */
+/** A deploy waits this much longer than a lease, because clocks run at slightly different rates. */
 const DRIFT_MS = 100
 const RENEW_MS = 1_000
 /**
@@ -43,8 +43,8 @@ const CHECKS = 3
 const BUCKET = 20
 
 /**
- * Both clocks, because the monotonic one stops while a machine is suspended, and the wall clock can
- * be set back.
+ * A moment on both clocks. A lease needs both, because the monotonic clock stops while a machine is
+ * suspended, and the wall clock can be set back.
  */
 export interface LeaseTime {
   readonly steady: Millis
@@ -100,13 +100,14 @@ export class Lease {
   #claim: { readonly revision: number; readonly at: Millis } | undefined
   /**
    * Set while the second exception in the header applies: the last check failed, but most of the
-   * cluster is reachable. `pulse` extends `end`.
+   * cluster is reachable. The timer `pulse` keeps extending `end`, so only a pause lets it pass.
    */
   #loss: { readonly pulse: Timer; readonly end: LeaseTime } | undefined
   /** How many checks in a row have begun for the calls that wait. 0 if none is in flight. */
   #checks = 0
   /** Set while calls of always-writable classes wait: the timer that ends their grace. */
   #grace: Timer | undefined
+  /** The grace has ended without a check, so calls of always-writable classes do not wait again. */
   #isGraceOver = false
   /** The revision that each peer has announced last. */
   readonly #announced = new LruMap<NodeId, number>(4 * BUCKET)
@@ -200,6 +201,7 @@ export class Lease {
     return this.#claim !== undefined && this.#claim.revision > this.#init.revision()
   }
 
+  /** Whether calls may use the copy without a lease, by the second exception in the header. */
   #mayDoWithout(now: LeaseTime): boolean {
     return this.#loss !== undefined && isBefore(now, this.#loss.end) && !this.#isBehind
   }

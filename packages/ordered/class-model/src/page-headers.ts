@@ -7,7 +7,7 @@
 
 export const HEADERS_FILE = '_headers'
 
-/** Each request is compared with all rules. */
+/** The number of rules is limited, because each request is compared with all of them. */
 const MOST_RULES = 1_000
 const LINE_LENGTH = 8_192
 

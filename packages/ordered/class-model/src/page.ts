@@ -62,7 +62,8 @@ export function isPieceHash(text: unknown): text is string {
 }
 
 /**
- * Needs only the sizes, so a page is refused before it is read.
+ * Checks a page against its limits. It needs only the sizes of the files, so that a page can be
+ * refused before they are read.
  * @throws ModelError VALUE_TOO_LARGE
  */
 export function checkPageSize(files: readonly Pick<PageFile, 'path' | 'bytes'>[]): void {

@@ -34,11 +34,9 @@ export const ROOM_LIMITS = {
   nameBytes: 256,
   /** The size of the message that `disconnect` gives the client. */
   messageBytes: 1_024,
-  /**
-   * The longest grace period, and the most connections of a room that has one, because a join there
-   * reads them all.
-   */
+  /** The longest grace period. */
   graceMs: 600_000,
+  /** The most connections of a room with a grace period, because a join there reads them all. */
   connectionsWithGrace: 1_000,
   /** What one handler may read of the connections. */
   readBytes: 8 * 1024 * 1024

@@ -55,7 +55,7 @@ function listedValues(field: string, list: unknown): IndexValue[] {
     throw invalid(
       `"in" of ${field} has ${list.length} values; at most ${INDEX_LIMITS.listed} are allowed`
     )
-  // Each value is checked here, because `spanOfRange` would take an object for bounds.
+  // Each value is checked here, because `spanOfRange` would mistake an object for bounds.
   for (const value of list) checkedKey(field, value, undefined, 0)
   return list
 }

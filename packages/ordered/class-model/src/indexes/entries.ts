@@ -212,7 +212,7 @@ function propertyOf(value: Value | undefined, name: string): Value | undefined {
 
 /**
  * The value at a dotted path. A path through the key's list continues in `item`.
- * @param isKey whether a path that ends at the list gives `item` too
+ * @param isKey if true, a path that ends at the list gives the item, and otherwise the whole list
  */
 function valueAt(
   fields: Value,
