@@ -1,4 +1,4 @@
-// The `_headers` file of a page.
+// Tests how the `_headers` file of a page is parsed, and which paths its rules match.
 import assert from 'node:assert/strict'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// Tests the writes that a RowTransaction refuses: growth of a full object, and unstorable values.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ChangedAttachments, encodeValue, NO_ATTACHMENTS } from '@halley/model'

@@ -38,7 +38,11 @@ test('percentiles lie in the buckets of the calls', () => {
   )
 })
 
-/** Three nodes: `a` asks, `b` answers if it trusts `a`, and `old` must not be asked. */
+/**
+ * Three nodes: `a` asks, `b` answers if it trusts `a`, and `old` must not be asked.
+ * @param isTrusted Whether `a` and `b` trust each other.
+ * @param isAnswered Whether `b` trusts `a` even though `a` does not trust `b`.
+ */
 function cluster(isTrusted: boolean, isAnswered = false) {
   const catalog = {
     records: new Map([['c', { ordered: true }]]),

@@ -1,4 +1,4 @@
-// An answer whose onAnswer always fails for a reason that usually passes.
+// Tests the retries of an answer whose onAnswer keeps failing for a normally transient reason.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -13,6 +13,7 @@ test('a retry gets the first answer although the clocks of the group are damaged
   const first = cluster.request('a', PUT, 'once')
   cluster.pass(1_500)
   for (const node of NODES) {
+    // This key holds the clocks of group 0 (`KEYS.clocks` in objects/format.ts).
     assert.ok(cluster.disks.get(node)?.values.has('G\0dc'))
     cluster.disks.get(node)?.values.set('G\0dc', new Uint8Array(0))
     cluster.start(node)

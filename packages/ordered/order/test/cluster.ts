@@ -1,6 +1,6 @@
-// Three cores in memory, with perfect links and disks, for tests that need to reach between them.
-// Faults and timing are the simulator's subject. A stand-in for the objects core stores each put as
-// it is, and counts messages.
+// A cluster of Order cores in memory (three by default), with perfect links and disks, for tests
+// that need to reach between them. Faults and timing are the simulator's subject. A stand-in for
+// the objects core stores each put as it is, and counts messages.
 
 import assert from 'node:assert/strict'
 import type { ClockSample } from '@halley/basics'
@@ -96,22 +96,23 @@ export class Cluster {
   /** Added to the wall clocks of single nodes. */
   readonly skews = new Map<NodeId, number>()
   groupSet: GroupSet | undefined
-  /** What all nodes take for the indexes of classes. */
+  /** The indexes that the classes declare, as all nodes see them. */
   indexes: IndexCatalog | undefined
   /** The nodes that do not notice time passing. */
   readonly paused = new Set<NodeId>()
-  /**
-   * The nodes that have left the ring, do not fit into the cluster, or have lost their database.
-   */
+  /** The nodes that have left the ring. */
   readonly left = new Set<NodeId>()
+  /** The nodes that have not yet proved that they are likely to stay. */
   readonly unproved = new Set<NodeId>()
+  /** The nodes whose settings differ from those of most others. */
   readonly misfits = new Set<NodeId>()
+  /** The nodes that may have lost a pledge, because their database has been replaced. */
   readonly forgetful = new Set<NodeId>()
   /** The nodes whose disks refuse every write. */
   readonly readOnly = new Set<NodeId>()
   /** Whether the nodes are strangers to each other. */
   isOpen = false
-  /** The nodes that take themselves for trusted, as a modified one would. */
+  /** The nodes that consider themselves trusted, as one with modified code would. */
   modified: readonly NodeId[] = []
   /** The nodes that every `--allow-export` names. */
   named: readonly NodeId[] = []
@@ -219,6 +220,7 @@ export class Cluster {
       this.at(to, (core) => core.receive(from, body))
   }
 
+  /** Lets `ms` pass in ticks of 50 ms, or less if `isDone` becomes true first. */
   pass(ms: number, isDone = (): boolean => false): void {
     for (const until = this.now + ms; this.now < until && !isDone(); this.now += 50)
       for (const node of this.disks.keys())
@@ -274,6 +276,7 @@ export class Cluster {
   }
 }
 
+/** Stands in for the objects core: stores a put's value, and treats other requests as gets. */
 export function run(event: OrderedEvent): void {
   const { request } = event
   const found = event.read()

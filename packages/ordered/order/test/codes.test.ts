@@ -1,3 +1,4 @@
+// Tests how a group stores the code of its objects: once for each code, with a count of its uses.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Code, sha256 } from '@halley/model'

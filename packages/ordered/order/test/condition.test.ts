@@ -1,4 +1,5 @@
-// Faults move what the metrics show of the groups, and measuring ends no quiescence.
+// Tests the condition of the groups, which the metrics show: it reflects faults, and measuring it
+// does not wake a quiescent group.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, orderedKey } from '@halley/model'

@@ -1,3 +1,4 @@
+// Tests that LastValues finds the last value of each key in a series of log entries.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createPrng } from '@halley/basics'

@@ -1,3 +1,4 @@
+// Tests the order in which a GroupQueue visits groups, including those added while it drains.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { GroupQueue } from '../src/groups/group-queue.ts'

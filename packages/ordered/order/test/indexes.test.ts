@@ -130,7 +130,7 @@ test('a change of the leader keeps the index, but a change that has bypassed it 
   cluster.pass(2_000)
   assert.deepEqual(keysAt('a').sort(), before)
 
-  // Such a release stores the keys of indexes, and never reads them.
+  // Plays a release without indexes, which stores their keys but never reads them.
   for (const disk of cluster.disks.values()) disk.hidden = /^G.d[XY]/s
   cluster.indexes = undefined
   restart()
@@ -159,7 +159,7 @@ test('a group counts the versions and the wrong types, and counts again if the c
   restart()
   assert.deepEqual(census(), [[1], 2, 1])
 
-  // Such a leader keeps the index, and leaves the census as it was.
+  // Plays a leader that keeps the index up to date, but leaves the census as it was.
   const censusKeys = (values: Map<string, Uint8Array>) =>
     [...values].filter(([key]) => /^G.dY.{6}[bc]/s.test(key))
   cluster.pass(5_000)

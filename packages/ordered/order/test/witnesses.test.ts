@@ -30,7 +30,7 @@ function answerIn(response: ClientResponse | undefined): unknown {
     : 'not found'
 }
 
-/** What any node is told when it asks. */
+/** The id of the member at `node`. It is no secret: any node that asks is told it. */
 function memberAt(cluster: Cluster, node: NodeId): string {
   const { message } = cluster.sent.findLast(
     ({ from, message }) => from === node && message.type === 'raft'
