@@ -362,8 +362,8 @@ export class Queries {
 }
 
 /**
- * Makes the host refuse any answer that may miss instances, if the code is from before 0.5.0
- * (`omitsFailedUpgrades`). Such code relies on a query having all instances or failing.
+ * Makes the host refuse any answer that may miss instances, unless the code's meaning has
+ * `omitsFailedUpgrades`. Stored code without it relies on a query having all instances or failing.
  */
 function withoutOmissions(host: RunHost, source: string): RunHost {
   const answer: RunHost['answer'] = async (question) => {
