@@ -1,3 +1,4 @@
+// Tests that the path of a webhook cannot lead outside the URL of its destination.
 import assert from 'node:assert/strict'
 import { posix } from 'node:path'
 import { unescape as percentDecoded } from 'node:querystring'
