@@ -1,3 +1,5 @@
+// Tests the SVG drawing of the key space (../src/key-space.ts).
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { drawKeySpace, svgText } from '@halley/drawing'

@@ -1,4 +1,5 @@
-// Crawls networks in memory, whose tables and faults are known.
+// Tests the results of a single crawl: the state of each node, the warnings, the rows and the
+// graph. The networks are in memory (crawled-network.ts), so their tables and faults are known.
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { appendFileSync, cpSync, readFileSync } from 'node:fs'
@@ -11,6 +12,7 @@ import { crawlNetwork, reportInterrupted } from '../src/crawl/study.ts'
 import type { Link, Walker } from '../src/crawl/walker.ts'
 import { mute, type Network, node, positionOf, walkerOf } from './crawled-network.ts'
 
+/** Crawls the network into a temporary folder. Returns the results, and readers of its files. */
 async function crawl(t: TestContext, network: Network, limit = 100, more: Partial<Walker> = {}) {
   const stop = new AbortController()
   const folder = temporaryFolder(t)
@@ -141,7 +143,7 @@ it('judges a node without an answer by the most telling of its addresses', async
   assert.deepEqual([nowhere.at, nowhere.ms, closed.at, closed.ms], [0, 0, at, ms])
 })
 
-/** Names its contacts once, and then falls silent. */
+/** A node that names its contacts, and then times out. */
 function faltering(id: string, table: readonly string[], ms: number): Link {
   const { nearest } = node(id, table)
   return {

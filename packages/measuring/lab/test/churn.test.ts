@@ -1,4 +1,5 @@
-// A steady start: nodes leave at the rate that the mean implies, from the first moment on.
+// Tests the churn models. With a steady start, nodes have to leave at the rate that the mean
+// session length implies, from the first moment on.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { createPrng } from '@halley/basics'

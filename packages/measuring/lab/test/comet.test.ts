@@ -1,10 +1,10 @@
-// The table of `halley lab comet` compares equal work, and calls only those numbers stated that the
-// paper's text has.
+// Tests the table of `halley lab comet`. Each number of the paper must be compared with the same
+// quantity, and may be called "stated" only if the paper's text has it.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { lifetimesPart, memoryPart, throughputPart, trackerPart } from '../src/comet/figures.ts'
 
-/** Sections 6.2 and 6.3 of the paper. */
+/** The numbers that sections 6.2 and 6.3 of the paper state. */
 const STATED = [60, 0.3, 13, 27, 3.1, 0.5, 47, 72, 35]
 
 test('each number of the paper has its basis, and stands beside the same quantity', () => {

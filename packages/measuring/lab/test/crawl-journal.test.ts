@@ -1,4 +1,4 @@
-// A crawl's journal is replayed in bounded memory, whatever has damaged it.
+// Tests that a crawl's journal is replayed in bounded memory, whatever has damaged it.
 import assert from 'node:assert/strict'
 import { statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

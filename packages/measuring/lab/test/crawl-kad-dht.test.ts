@@ -25,6 +25,7 @@ import { identityOf, keyOf, positionOf } from '../src/local/identities.ts'
 const KAD = '/test/kad/1.0.0'
 const { id: OTHER } = await identityOf(1, 0)
 
+/** `varint`, `field` and `peer` encode the protobuf of kad-dht's messages. */
 const varint = (n: number): number[] => (n < 128 ? [n] : [128 | (n & 127), ...varint(n >>> 7)])
 const field = (number: number, bytes: ArrayLike<number>) => [
   ...varint(8 * number + 2),
@@ -37,7 +38,10 @@ const peer = (id: string, ...addresses: (string | number[])[]) =>
     ...field(1, keyOf(id))
   ])
 
-/** Without an answer, the node is silent. */
+/**
+ * Starts a node that replies with the bytes in its `answer`, and records its `requests`. If
+ * `answer` is undefined, the node is silent.
+ */
 async function scriptedNode(t: TestContext, { protocols = [KAD], identifies = true } = {}) {
   const libp2p = await createLibp2p({
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
@@ -67,6 +71,7 @@ async function walkerFrom(t: TestContext, bootstrap: string[], protocol?: string
   return walker
 }
 
+/** Opens a link to a node. `ask` then asks that node for the contacts nearest to its own id. */
 async function visit(
   t: TestContext,
   { address }: { address: string },

@@ -1,5 +1,5 @@
-// Crawls a network in memory at intervals, on a clock that the test sets. Its nodes come and go by
-// a schedule.
+// Tests a series of crawls, and the sessions that are derived from it. The network is in memory,
+// its nodes come and go by a schedule, and the test sets the clock.
 import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -25,7 +25,10 @@ const MINUTE = 60_000
 /** For each node, the minutes at which it comes and goes, in turns. */
 type Schedule = Record<string, readonly number[]>
 
-/** Each node lists those that are up. A crawl takes no time, and there is one every ten minutes. */
+/**
+ * A network that follows the schedule, with a folder for its series. Each node lists all nodes that
+ * are up. A crawl takes no time, and there is one every ten minutes.
+ */
 function world(t: TestContext, schedule: Schedule) {
   const folder = temporaryFolder(t)
   const self = {
@@ -43,7 +46,10 @@ function world(t: TestContext, schedule: Schedule) {
         .split('\n')
         .slice(1)
         .map((line) => line.split(',')),
-    /** Such as `b 5-25 ended`. A start that was not seen has a question mark. */
+    /**
+     * The rows of sessions.csv, such as `b 5-25 ended` for node b from minute 5 to 25. A start that
+     * was not seen has a question mark.
+     */
     sessions: () =>
       self
         .rows('sessions.csv')
@@ -89,8 +95,8 @@ function world(t: TestContext, schedule: Schedule) {
         ? node(address, Object.keys(schedule).filter(isUp), 100)
         : { outcome: 'TIMEOUT' })
   }
-  // The time of a visit is then exactly that of its crawl.
-  // A second mock of the method would outlast the test, so tests change this one.
+  // The monotonic clock is frozen, so the time of a visit is exactly that of its crawl. A second
+  // mock of the method would outlast the test, so tests change this one (`clock`).
   const { mock: clock } = t.mock.method(performance, 'now', () => 0)
   return Object.assign(self, { clock, walker })
 }
@@ -178,8 +184,8 @@ it('ends no session while the crawler is offline, from the start of a crawl or f
   let visits = 0
   net.fault = () =>
     net.minute === 10 || (net.minute === 30 && ++visits > 1) ? { outcome: 'TIMEOUT' } : undefined
-  // Each reading is two seconds later, so that the one answer is not recent when the others time
-  // out.
+  // Each reading of the clock is two seconds later, so that the one answer is no longer recent when
+  // the other visits time out.
   let steady = 0
   net.clock.mockImplementation(() => (net.minute === 30 ? ++steady * 2_000 : steady * 2_000))
   assert.equal((await net.run(0, 30)).sessions.open, 3)
@@ -358,7 +364,7 @@ it('keeps the answers of a crawl that Ctrl-C or a kill has cut short, and makes 
   assert.deepEqual([net.statuses(), net.sessions()], [['complete', 'interrupted'], cut])
 
   await net.run(11, 11)
-  // The kill tears the last line, which has the verdicts.
+  // Cuts the last line, which has the crawl's results, as a kill would.
   writeFileSync(join(net.folder, 'journal.jsonl'), net.file('journal.jsonl').slice(0, -5))
   const { crawls, latest, warnings } = await reportSeries(net.folder)
   assert.deepEqual([crawls.interrupted, latest?.up, warnings], [2, 2, []])
@@ -396,7 +402,7 @@ it('says that --limit prevents a median, and opens no session for a node beyond 
   )
 })
 
-/** Answers each query under a new id. */
+/** A node that answers each query under a new id. */
 const fickle = (id: string): Link => ({
   ...node(id),
   nearest: async () => ({ outcome: 'OTHER_ID' })

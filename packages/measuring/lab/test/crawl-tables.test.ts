@@ -1,4 +1,4 @@
-// Reads the routing tables of nodes in memory.
+// Tests how the crawler reads a whole routing table (../src/crawl/table.ts), with nodes in memory.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as fc from 'fast-check'

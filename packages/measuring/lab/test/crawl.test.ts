@@ -1,4 +1,4 @@
-// Crawls a network of real kad-dht nodes on loopback.
+// Tests the crawler against real kad-dht nodes on loopback.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -4,7 +4,10 @@ import type { Failure, Link, Walker } from '../src/crawl/walker.ts'
 
 export const positionOf = (id: string) => hash('sha1', id, 'buffer')
 
-/** @param table entries such as `id@address@address`; the address of a bare id is that id */
+/**
+ * A node that answers with the `k` nearest entries of its table.
+ * @param table entries such as `id@address@address`; the address of a bare id is that id
+ */
 export function node(id: string, table: readonly string[] = [], k = 8): Link {
   const all = table.map((entry) => {
     const [id = '', ...addresses] = entry.split('@')
@@ -27,12 +30,16 @@ export function node(id: string, table: readonly string[] = [], k = 8): Link {
   }
 }
 
+/** A node that accepts a connection, but answers no query. */
 export const mute = (id: string): Link => ({
   ...node(id),
   nearest: async () => ({ outcome: 'TIMEOUT' })
 })
 
-/** What each visit to an address meets. After that, the address is silent. */
+/**
+ * For each address, what its first visit meets, its second, and so on. After the end of that list,
+ * the address is silent.
+ */
 export type Network = Record<string, (Link | Failure)[]>
 
 const OBSTACLES: Record<string, Failure['outcome']> = {
@@ -41,8 +48,9 @@ const OBSTACLES: Record<string, Failure['outcome']> = {
 }
 
 /**
- * Begins at the address `a`. Each visit counts as two requests and one timeout, and one to `ctrl-c`
- * aborts `stop`.
+ * A Walker for such a network. It begins at the address `a`. Each visit counts as two requests and
+ * one timeout. A visit to the address `ctrl-c` aborts `stop`. The addresses `quic` and `lan` cannot
+ * be dialled.
  */
 export function walkerOf(network: Network, stop?: AbortController): Walker {
   return {

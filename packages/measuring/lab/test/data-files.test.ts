@@ -1,4 +1,4 @@
-// What a run says about its data files: one line for each, and a warning if much is missing.
+// Tests what a run says about its data files: one line for each, and a warning if much is missing.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,6 +9,7 @@ import type { DataLog } from '../src/overlay/data-file.ts'
 import { readMatrix } from '../src/overlay/matrix.ts'
 import { readTrace } from '../src/overlay/trace.ts'
 
+/** Returns a function that writes rows to a file, reads it, and returns its line and warnings. */
 function told(t: TestContext, readFile: (path: string, log: DataLog) => unknown) {
   const path = join(temporaryFolder(t), 'data.csv')
   return (rows: readonly string[]) => {

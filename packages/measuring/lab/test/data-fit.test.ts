@@ -1,5 +1,5 @@
-// A data file is refused if the lab would overlook a part of its meaning, or if it cannot fit the
-// experiment.
+// Tests that a data file is refused if the lab would overlook a part of its meaning, or if it
+// cannot fit the experiment.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
-// Real local nodes are what the simulation takes them for: an open network, whose datagrams take
-// their time. A busy machine only makes packets later, so no test has an upper bound.
+// Tests that real local nodes match the assumptions of the simulation: they form an open network,
+// and their datagrams are delayed. A busy machine only makes packets later, so no test has an upper
+// bound on time.
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { channel } from 'node:diagnostics_channel'
@@ -20,6 +21,7 @@ import { networkOf } from '../src/local/halley.ts'
 const HALLEY = 'depth: nodes\nworkload.objects: 1\nlatency: { model: constant, roundTrip: 80 ms }\n'
 const settingsOf = (text: string) => readExperiment(text, '/one.yaml').runs[0]!.settings
 
+/** Starts delaying datagrams. `place` registers a node and its port with the emulation. */
 function emulate(t: TestContext, more = '') {
   const distances = new Distances(settingsOf(HALLEY + more), 1)
   distances.hasLatency = true

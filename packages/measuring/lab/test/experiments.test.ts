@@ -1,5 +1,6 @@
-// Runs a small form of each bundled experiment. The published numbers need the full size, so a
-// small form is held to the order of its variants, which the experiment is about.
+// Runs a small form of each bundled experiment. The published numbers need the full size. So a
+// small form only has to rank its variants in the right order, which is what the experiment is
+// about.
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
@@ -18,7 +19,7 @@ interface SmallForm {
   /** Phases are shortened by this factor. */
   readonly shorter?: number
   /**
-   * The metric rises from each of these variants to the next. Without them, all variants are run.
+   * The metric rises from each of these variants to the next. If this is absent, all variants run.
    */
   readonly rising?: readonly [metric: string, ...variants: string[]]
   /** The metric of the first variant lies between these. */
@@ -116,8 +117,8 @@ async function measure(
 
 const listed = await listExperiments()
 
-// Churn takes longer than all others together. nodes.test.ts also runs whole nodes that come and
-// go.
+// The experiment `churn` takes longer than all others together, so it runs only for a release.
+// nodes.test.ts also runs whole nodes that come and go.
 for (const { name, experiment } of listed)
   test(
     forReleaseIf(name === 'churn', `a small form of ${name} measures what it expects`),
@@ -161,7 +162,10 @@ test('each published number says how it was taken from its source', () => {
 
 test('what geometries expects of Kademlia is what greedy walks through random buckets give', () => {
   const prng = createPrng('walks')
-  /** Nodes are known by their distance from the target, which is up. */
+  /**
+   * Whether a greedy lookup reaches its target, which is up. A node is represented by its distance
+   * from the target.
+   */
   const arrives = (failures: number): boolean => {
     let at = 1 + prng.below(65_535)
     const up = new Map([[0, true]])

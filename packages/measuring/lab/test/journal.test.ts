@@ -1,4 +1,4 @@
-// The journal of a live run is read in pieces, however long it is.
+// Tests that the journal of a run in a live network is read in pieces, however long it is.
 import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'

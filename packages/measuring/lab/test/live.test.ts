@@ -1,5 +1,6 @@
-// A run in a live network loses no observation, and passes no earlier one off as new. The network
-// is a stand-in, whose objects get a row with each get. The command's test has real nodes.
+// Tests that a run in a live network (`--on network`) loses no observation, and never presents an
+// earlier one as new. The network is a fake, whose objects gain a row with each get. The test of
+// the command has real nodes.
 import assert from 'node:assert/strict'
 import {
   appendFileSync,
@@ -26,6 +27,10 @@ import { Journal } from '../src/objects/journal.ts'
 const DAY = 'collect: end\nduration: 24 h\nseeds: 1'
 const BRIEF = 'collect: end\nduration: 1 ms\nseeds: 1'
 
+/**
+ * The fake network, a result folder, and functions that run, interrupt and kill the lab. The
+ * `hooks` are called while the lab waits, reads logs, and deletes objects.
+ */
 function setUp(t: TestContext) {
   const room = temporaryFolder(t)
   const folder = join(room, 'results')
@@ -82,8 +87,8 @@ function setUp(t: TestContext) {
         .match(/\d+$/gm)
         ?.map(Number),
     /**
-     * Leaves the folder and the objects as they are at the first call of the hook, as kill -9
-     * would.
+     * Runs the experiment, and then restores the folder and the objects to their state at the first
+     * call of the hook. That is what kill -9 at that moment would leave.
      */
     killAt: async (hook: 'onLogs' | 'onDelete', fields: string) => {
       const copy = join(room, 'copy')
@@ -184,7 +189,7 @@ test('a run that was killed continues with its objects, and counts each row and 
 test('the unfinished files of a killed command are removed, but not those of a running one', async (t) => {
   const { folder, run } = setUp(t)
   await run(BRIEF)
-  // No system has a process id as high as the first.
+  // The first process id is higher than any system uses, so it stands for a killed command.
   const names = [2 ** 31 - 1, process.ppid].map((pid) => `id.lookups.${pid}.partial`)
   for (const name of names) writeFileSync(join(folder, 'runs', name), '')
   await run(BRIEF)

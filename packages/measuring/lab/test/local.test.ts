@@ -1,5 +1,5 @@
-// Real nodes on loopback in experiments: at the distances that the file asks for, with nodes that
-// come and go.
+// Tests experiments with real nodes on loopback (`--on local`): with the latencies that the file
+// asks for, and with nodes that come and go.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { readExperiment } from '../src/experiment/read.ts'

@@ -1,5 +1,5 @@
-// Measured round trips, as spreadsheets, pandas and R save them: the same matrix, or a message that
-// names the cause.
+// Tests the reader of measured round trips. Each form in which spreadsheets, pandas and R save them
+// gives the same matrix, or a message that names the cause.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// What is computed from the rows of a run, and what several runs say together. The expected figures
-// are from tables and from numpy.
+// Tests the metrics that are computed from the rows of a run, and the statistics over several runs.
+// The expected figures are from statistical tables and from numpy.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { createPrng } from '@halley/basics'

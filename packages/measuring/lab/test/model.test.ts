@@ -17,8 +17,8 @@ const K = 4
 /** A node may take so long to answer on a busy machine. One that is late would count as silent. */
 const PATIENT_MS = 120_000
 
-// Two bits for four buckets, so that tables hold up to 16 of the 32 nodes, and lookups have
-// something to find out.
+// A prefix of two bits gives four buckets. A table then holds at most 16 of the 32 nodes, so
+// lookups have something to find out.
 const { settings } = readExperiment(
   `nodes: ${NODES}
 latency: { model: constant, roundTrip: 100 ms }
@@ -35,7 +35,7 @@ interface Real {
 
 const real: Real[] = []
 
-/** In the 30 bits of the model. */
+/** A key's position in the 30 bits of the model. */
 const place = (key: Uint8Array): number => positionOf(key).readUInt32BE() >>> 2
 
 before(async () => {

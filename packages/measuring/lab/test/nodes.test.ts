@@ -1,5 +1,5 @@
-// Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and
-// unsupported settings.
+// Tests experiments with whole simulated nodes (`depth: nodes`): requests for objects, churn,
+// programs in the nodes, and unsupported settings.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -71,7 +71,8 @@ workload: { objects: 3, popularity: 2, puts: 40 %, rate: 30 /s }`)
     const late = gets.filter(({ missed = 0 }) => missed > 0)
     assert.ok(late.length > 0 && late.length < gets.length / 2, `${late.length} of ${gets.length}`)
     assert.ok(gets.every(({ versions = 0 }) => versions >= 1))
-    // Puts of users who know what was there do not pile up beside each other.
+    // Each put carries the context of the versions that clients have seen, so siblings do not pile
+    // up.
     assert.ok(lookups.every(({ error }) => error !== 'SIBLINGS_FULL'))
     const byObject = [...Map.groupBy(lookups, ({ key }) => key).values()].map((all) => all.length)
     assert.ok(Math.max(...byObject) > lookups.length / 2, 'one object is popular')
@@ -90,7 +91,10 @@ workload: { objects: 3, popularity: 2, puts: 40 %, rate: 30 /s }`)
     assert.ok(none === 0 && some > 5, `${none} and ${some} requests are slow`)
   })
 
-  /** The requests of five nodes, from `ms` after one of them has left: silently, and gracefully. */
+  /**
+   * Runs five nodes, of which one leaves after a second: once silently, and once gracefully.
+   * Returns the requests of each run that began more than `ms` after that.
+   */
   const afterLeaving = async (t: TestContext, ms: number, more: string) => {
     const trace = join(temporaryFolder(t), 'sessions.txt')
     writeFileSync(trace, 'a 0 99\nb 0 99\nc 0 99\nd 0 99\ne 0 1\n')

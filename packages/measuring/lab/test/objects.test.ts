@@ -1,5 +1,5 @@
-// Measuring objects: each row is collected once, failures are results, and any column can be
-// plotted.
+// Tests experiments with measuring objects: each row is collected once, failures are reported as
+// results, and any column can be plotted.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,6 +17,7 @@ import { runnerFor } from '../src/runners.ts'
 
 const MEASURED = { at: 0, isMeasured: true }
 
+/** Collects from one object. Each reading lists the answers of the object's siblings. */
 function collect(...readings: Value[][]) {
   const collector = new Collector(1)
   for (const answers of readings) collector.take(0, MEASURED, { answers })

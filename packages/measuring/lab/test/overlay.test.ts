@@ -1,5 +1,5 @@
-// The model of the overlay: its parts against plain computations, and small networks whose results
-// are known.
+// Tests the overlay simulation: its parts against naive computations, and the whole on small
+// networks whose results are known.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -90,8 +90,8 @@ describe('shares of the keys', () => {
   const list = Int32Array.from({ length: 60 }, () => prng.below(SPACE)).sort()
   const KEYS = 2 ** 14
   /**
-   * Tells for what share of many keys all over the space each position is among the `count`
-   * nearest.
+   * Samples keys all over the space. Returns a function that gives, for each position, the share of
+   * those keys for which it is among the `count` nearest.
    */
   const counting = (distance: (key: number, position: number) => number) => {
     const ranks = new Map(
@@ -383,8 +383,8 @@ describe('closed forms', () => {
     assert.ok(Math.abs(found - expected) < bound, `${found} rather than ${expected}`)
 
   // J. Kong and others, A General Framework for Scalability and Performance Analysis of DHT Routing
-  // Systems, DSN 2006. A target differs from the asking node in h of 12 bits, and each step mends
-  // one.
+  // Systems, DSN 2006. A target differs from the asking node in h of 12 bits, and each step
+  // corrects one.
   it('failures leave as many nodes in reach of a tree and of a hypercube as the theory says', async () => {
     const bits = 12
     const inReach = (of: (bits: number, failures: number) => number, failures: number): number => {

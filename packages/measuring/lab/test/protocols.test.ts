@@ -1,5 +1,5 @@
-// Users' protocols: that the interface can express the variants of papers, and that each kind of
-// mistake gets its message.
+// Tests users' protocols: that the interface can express the variants from papers, and that each
+// kind of mistake gets its message.
 
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Data files in published formats, also gzipped: the same data as in the lab's own tables, or a
-// message that names the cause.
+// Tests data files in published formats, also gzipped. They give the same data as the lab's own
+// tables, or a message that names the cause.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

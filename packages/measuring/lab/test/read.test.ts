@@ -1,4 +1,4 @@
-// The experiment file: what is read from it, and what its errors say.
+// Tests the reader of experiment files: the settings that it finds, and what its errors say.
 import assert from 'node:assert/strict'
 import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// The folder of results: the same each time, continued after an interruption, extended, and never
-// lost by mistake.
+// Tests the result folder: it is the same each time, can be continued after an interruption and
+// extended, and is never overwritten by mistake.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
@@ -248,12 +248,15 @@ test('the report and the plots are whole for one variant, for many, and if every
   }
 })
 
-/** The first figure of an experiment of which each run has another share of successful lookups. */
+/** The first of the `figures`. */
 function firstFigure(more: string) {
   return figures(more)[0]
 }
 
-/** Its first variant has no latencies. */
+/**
+ * The figures of an experiment with made-up results. Each run has a different share of successful
+ * lookups, and the first variant has no latencies.
+ */
 function figures(more: string, latency = [10, 20, 30]) {
   const { runs, ...experiment } = readExperiment(`${SMALL}${more}`, 'small.yaml', metricFault)
   const scene = { nodes: [], lookups: [] }

@@ -1,5 +1,5 @@
-// The reader of tables that the lab shares with `halley call --each`: it reads back whatever a
-// spreadsheet writes, and refuses what has two meanings or none.
+// Tests the reader of tables that the lab shares with `halley call --each`: it reads back whatever
+// a spreadsheet writes, and refuses what has two meanings or none.
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// The stored result of a run is read up to a limit.
+// Tests that the stored result of a run is refused if its file is too large.
 import assert from 'node:assert/strict'
 import { truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

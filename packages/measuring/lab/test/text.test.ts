@@ -1,4 +1,4 @@
-// Text stays text in the lab's CSV, HTML and SVG.
+// Tests that names and cells cannot become formulas or markup in the lab's CSV, HTML and SVG.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { dataOf, draw, type Figure } from '../src/results/plot.ts'

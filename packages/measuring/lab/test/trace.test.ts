@@ -1,5 +1,5 @@
-// Churn traces, as crawlers and spreadsheets save them: the same sessions, or a message that names
-// the cause.
+// Tests the reader of churn traces. Each form in which crawlers and spreadsheets save them gives
+// the same sessions, or a message that names the cause.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

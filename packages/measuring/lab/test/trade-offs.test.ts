@@ -1,4 +1,5 @@
-// A plot of one metric against another, from made-up results.
+// Tests the plot of one metric against another (../src/results/trade-offs.ts), with made-up
+// results.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { readExperiment } from '../src/experiment/read.ts'

@@ -1,10 +1,12 @@
-// An expectation is met or missed only if the whole confidence interval says so.
+// Tests the verdicts on expectations. One is met or missed only if the whole confidence interval
+// says so.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { metricFault, readExperiment, seedsAdvice, verdictsOf } from '@halley/lab'
 import { reportOf } from '../src/results/report.ts'
 import { variantsOf } from '../src/results/summary.ts'
 
+/** A study with one expectation, in which each seed has measured one of the values. */
 function studyOf(metric: string, expected: string, values: readonly (number | undefined)[]) {
   const text = `seeds: ${values.length}\nexpect: { ${metric}: ${expected} }`
   const experiment = readExperiment(text, 'bounded.yaml', metricFault)

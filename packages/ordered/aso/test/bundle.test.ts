@@ -1,3 +1,6 @@
+// Tests the bundler: what goes into a bundle, that it is the same everywhere, and that errors name
+// the author's files.
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { it } from 'node:test'

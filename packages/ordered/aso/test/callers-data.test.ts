@@ -1,5 +1,5 @@
-// A caller's data stays data: it reaches no private field, replaces no method, and adds no property
-// that a type lacks.
+// Tests that a caller's data cannot reach a private field, replace a method, or add a property that
+// a type lacks.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Value } from '@halley/sandbox'

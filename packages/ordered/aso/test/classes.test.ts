@@ -1,3 +1,6 @@
+// Tests the compiler of classes: fields, public methods, upgrades, the checks of arguments, and the
+// warnings about what cannot be stored.
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { classNameOf } from '@halley/model'

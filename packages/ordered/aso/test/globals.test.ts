@@ -1,4 +1,4 @@
-// Which globals a bundle asks the sandbox for, and what packages may do while they start.
+// Tests which globals a bundle asks the sandbox for, and what packages may do while they start.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { isBundle } from '@halley/model'

@@ -1,4 +1,5 @@
-// Objects that the types allow, and what they are told in their handlers; tsc is the judge.
+// Objects that the types must allow, and the types that their handlers get. The type checker is the
+// test.
 import type { ActiveObject, Comet, Local } from '../src/index.ts'
 
 declare const comet: Comet

@@ -1,5 +1,5 @@
-// The warnings about an onMerge, in single objects and in classes. The sandbox confirms each of
-// them, and the absence of each.
+// Tests the warnings about an onMerge, in single objects and in classes. The warnings about impure
+// calls are checked against what the sandbox does with the same merge.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { warningsOf } from '../src/lint.ts'

@@ -1,5 +1,5 @@
-// Each mistake gets a warning at its line. Similar but correct code gets none, and neither does any
-// example.
+// Tests the linter. Each mistake gets a warning at its line. Similar but correct code gets none,
+// and neither does any example.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'
@@ -10,6 +10,7 @@ import { warningsOf } from '../src/lint.ts'
 
 const messages = (code: string) => warningsOf(code, []).map(({ message }) => message)
 
+/** Each warning, followed by programs that get it. */
 const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
   [
     /^a handler changes globalThis, which is forgotten/,
@@ -134,9 +135,9 @@ test('broken code does not throw', async () => {
   )
 })
 
-/** Programs in which `n` places each ask about a part of size `n`. */
 const repeat = (n: number, text: (at: number) => string) =>
   Array.from({ length: n }, (_, at) => text(at)).join('')
+/** Programs with `n` uses of a part of size `n`, on which a careless check would be quadratic. */
 const WIDE: Record<string, (n: number) => string> = {
   'changes of an object with many members': (n) =>
     `export default { ${repeat(n, (at) => `m${at}: 1,`)} onPut() { ${'this.a++;'.repeat(n)} } }`,

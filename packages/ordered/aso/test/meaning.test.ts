@@ -1,5 +1,5 @@
-// A program sees no difference between its source and its bundle: its settings, its names, and the
-// builds of its packages.
+// Tests that a program behaves the same as source and as a bundle: in its tsconfig.json settings,
+// the names of its functions, and the builds of its packages.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
@@ -11,6 +11,7 @@ import { bundled, failed, instanceOf, run, succeeded, warningsOf, write } from '
 const settings = (compilerOptions: object, more = {}) =>
   JSON.stringify({ compilerOptions, ...more })
 
+/** Bundles a class, and checks the result of its method `run`, and the bundle's warnings. */
 async function check(
   t: TestContext,
   files: Record<string, string>,

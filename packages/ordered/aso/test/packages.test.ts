@@ -1,3 +1,5 @@
+// Tests that classes with real npm packages, and large bundles, run within the default limits.
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { CLASS_BYTES } from '@halley/model'

@@ -1,3 +1,5 @@
+// Tests how an object's file is read, and its types are stripped, if it needs no bundle.
+
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -10,12 +10,12 @@ import { readObject } from '../src/index.ts'
 type Files = Readonly<Record<string, string>>
 
 /**
- * All files of a process share it, so none of them closes it. Without workers, it keeps nothing
- * open.
+ * All test files of a process share this sandbox, so none of them closes it. Without workers, it
+ * keeps nothing open.
  */
 const sandbox = await createSandbox({ workers: 0 })
 
-/** The path of the first file. */
+/** Writes the files, and returns the path of the first. */
 export function write(folder: string, files: Files): string {
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true })
@@ -24,12 +24,12 @@ export function write(folder: string, files: Files): string {
   return join(folder, Object.keys(files)[0] ?? '')
 }
 
-/** The code of the first file. */
+/** The code for the first file, bundled if it needs that. */
 export function bundled(t: TestContext, files: Files): Promise<string> {
   return readObject(write(temporaryFolder(t), files))
 }
 
-/** One on each line. */
+/** The warnings in a bundle, one on each line. */
 export function warningsOf(code: string): string {
   return warningsIn(code).join('\n')
 }

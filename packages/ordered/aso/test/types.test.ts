@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 
 interface Bad {
   readonly name: string
-  /** Laid into an object whose state is `count: number; names: string[]`. */
+  /** Members of an object whose state is `count: number; names: string[]`. */
   readonly body: string
   readonly says: RegExp
 }
@@ -68,7 +68,7 @@ const BAD: readonly Bad[] = [
   }
 ]
 
-/** States that cannot be stored, each with the place that the complaint names. */
+/** States that cannot be stored, each with the property that the compiler's error names. */
 const STATES = [
   { own: 'at: RegExp', body: 'at: /a/,', place: 'at' },
   { own: 'at?: RegExp', body: '', place: 'at' },
@@ -90,7 +90,7 @@ export default {
 const OWN = '{ count: number; names: string[] }'
 
 let folder = ''
-/** Complaints by file and line. */
+/** The compiler's errors, by file and line. */
 const complaints = new Map<string, string>()
 
 before(async () => {

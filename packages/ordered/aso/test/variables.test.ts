@@ -1,5 +1,5 @@
-// In a bundle, a change to a variable of the author's files fails the call. Packages and Halley's
-// own code keep theirs.
+// Tests that in a bundle, a change to a variable of the author's files fails the call. Packages and
+// Halley's own code keep theirs.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bundled, failed, instanceOf, run } from './support.ts'

@@ -1,4 +1,4 @@
-// Which methods clients can call, for the ways in which a base class may arrive.
+// Tests which methods clients can call, for each form in which a base class may be imported.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { warningsIn } from '@halley/model'
@@ -13,6 +13,7 @@ const DTS =
 const club = (from: string, members = '') =>
   `import { Members } from '${from}'\nexport default class Club extends Members { ${members} }`
 
+/** Bundles a class, and checks the names of its public methods, and the bundle's warnings. */
 async function check(
   t: TestContext,
   files: Record<string, string>,
