@@ -44,15 +44,15 @@ export class Halley extends Kademlia {
   override route(lookup: Lookup): void {
     const { k, paths, replicas, timeout } = this.settings.overlay
     const { key, via, purpose } = lookup
-    const isWalk = purpose === 'refresh'
+    const isRefresh = purpose === 'refresh'
     if (this.#lacksJoin) this.#makeUpJoin(lookup)
     const width = purpose === 'join' ? k : Math.max(replicas, Math.ceil(EXACT * k))
-    const core = isWalk
+    const core = isRefresh
       ? this.#begin(key, BUCKET_CONTACTS, 1, via)
       : this.#begin(key, width, paths, via)
     const advance = (): void => {
       if (!lookup.isRunning) return
-      if (isWalk && this.bucket(key).length >= BUCKET_CONTACTS) return lookup.end()
+      if (isRefresh && this.bucket(key).length >= BUCKET_CONTACTS) return lookup.end()
       const toAsk = core.next()
       this.#wariness.note(core, this.now)
       if (core.isOver) return lookup.end(this.#resultOf(key, core.respondents))

@@ -73,42 +73,42 @@ export class TypeNames {
       : [{ node, scope }]
   }
 
-  /** @param way the modules that have re-exported the name so far, to detect cycles */
-  #local(module: Module, name: string, way: readonly Module[]): Scoped[] {
+  /** @param seen the modules that have re-exported the name so far, to detect cycles */
+  #local(module: Module, name: string, seen: readonly Module[]): Scoped[] {
     const imported = module.imported(name)
-    if (imported !== undefined) return this.#exported(module, imported.from, imported.name, way)
+    if (imported !== undefined) return this.#exported(module, imported.from, imported.name, seen)
     return module.declarations
       .filter((node) => declaredName(node) === name)
       .map((node) => ({ node, scope: { module, generics: genericsOf(node) } }))
   }
 
-  #exported(importer: Module, from: string, name: string, way: readonly Module[]): Scoped[] {
+  #exported(importer: Module, from: string, name: string, seen: readonly Module[]): Scoped[] {
     const module = this.#imports.get(importer)?.get(from)
     // The error of a faulty file is thrown only here, when a type is needed from it. Ignoring it
     // would leave the arguments of that type unchecked.
     if (module instanceof SourceError) throw module
-    if (module === undefined || way.includes(module)) return []
-    const further = [...way, module]
+    if (module === undefined || seen.includes(module)) return []
+    const nowSeen = [...seen, module]
     for (const node of module.statements) {
       if (node.type === 'ExportDefaultDeclaration' && name === 'default')
         return this.#local(
           module,
           declaredName(node.declaration) ?? module.textOf(node.declaration),
-          further
+          nowSeen
         )
       if (node.type !== 'ExportNamedDeclaration') continue
       if (node.declaration && declaredName(node.declaration) === name)
-        return this.#local(module, name, further)
+        return this.#local(module, name, nowSeen)
       const specifier = node.specifiers.find(({ exported }) => nameOf(exported) === name)
       if (specifier?.type !== 'ExportSpecifier') continue
       const local = nameOf(specifier.local)
       return node.source
-        ? this.#exported(module, node.source.value, local, further)
-        : this.#local(module, local, further)
+        ? this.#exported(module, node.source.value, local, nowSeen)
+        : this.#local(module, local, nowSeen)
     }
     return module.statements.flatMap((node) =>
       node.type === 'ExportAllDeclaration'
-        ? this.#exported(module, node.source.value, name, further)
+        ? this.#exported(module, node.source.value, name, nowSeen)
         : []
     )
   }
