@@ -1,6 +1,10 @@
 // Implements `client.object(…)`: calls and watches the methods of a class's instance. To nodes, a
 // call is a get of the key `CLASS/ID` with the payload `[method, ...arguments]`, and that is what a
 // user signs. `client.queries(…)` does the same for query functions, with the key `CLASS/`.
+//
+// A call's `timeoutMs` begins when the previous call has run, and a call that waits for a deferred
+// reply delays no other. The retry of a read with a large response runs again, and may see the
+// effects of later calls.
 import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined } from '@halley/class-model/arguments'
 import { Numbering } from '@halley/model/sessions'

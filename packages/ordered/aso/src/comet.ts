@@ -45,7 +45,9 @@ export interface Comet {
   hash(data: string | Uint8Array): string
   /**
    * Checks an Ed25519 signature. Returns false if the signature is wrong, or if the key or the
-   * signature is malformed.
+   * signature is malformed. A signature whose first half is a point of small order, which no honest
+   * signer makes, can cost another 500,000 steps.
+   *
    * @param publicKey 32 bytes, or a string of them in base64url, as `halley keygen` prints it, or
    *   in hex
    * @param signature 64 bytes, or a string of them in base64url or hex
@@ -123,7 +125,11 @@ export interface Comet {
   lookup(
     key?: string,
     options?: {
-      /** Includes the nodes that are not responding. Default: false. */
+      /**
+       * Includes the nodes that are not responding. Default: false. A silent node stays in the list
+       * for 12 minutes after the last attempt to contact it. A `get` reports TIMEOUT for such a
+       * node.
+       */
       readonly unreachable?: boolean
     }
   ): Promise<readonly Neighbor[]>
@@ -294,7 +300,10 @@ export type Duration = number | string
  * With only `every`, the first tick comes after one interval.
  */
 export interface TimerOptions {
-  /** Time until the first tick. It cannot be combined with `at`. */
+  /**
+   * Time until the first tick. It cannot be combined with `at`. A delay below the minimum is raised
+   * to that minimum.
+   */
   readonly after?: Duration
   /**
    * The time of the first tick: a Date, or milliseconds since 1970. It cannot be combined with

@@ -1,5 +1,8 @@
 // Nodes lint the code of strangers, so the work has to be linear in the size of the code. Facts
 // about a function or a class are therefore computed once, and cached.
+//
+// Nothing inside packages is reported. Code above 64 KiB, not counting its source map, is linted
+// only by the `halley` commands.
 import type { Node } from '@babel/types'
 import { isNearMiss, nearestName } from '@halley/basics/spelling'
 import { hasIntl } from '@halley/model'

@@ -80,7 +80,10 @@ export interface Sibling<Own extends object> {
   readonly state: Data<Own>
   /** The id of the version. In `onMerge`, `this` is the state of the last sibling in the list. */
   readonly version: string
-  /** The time of the write in milliseconds since 1970, by the clock of the node that made it. */
+  /**
+   * The time of the write in milliseconds since 1970, by the clock of the node that made it. A tick
+   * does not advance it.
+   */
   readonly writtenAt: number
   /**
    * On an open network: the version belongs to another object, which was created under this key in
@@ -89,7 +92,10 @@ export interface Sibling<Own extends object> {
   readonly rival?: true
 }
 
-/** The state of one replica. It is never replicated, and is empty when the object is made. */
+/**
+ * The state of one replica. It is never replicated, and is empty when the object is made. It is
+ * emptied again when the object is deleted or expires.
+ */
 export type Local<Own extends object> = { [Name in keyof Own]?: Storable<Own[Name]> }
 
 interface Handlers<Own extends object, Payload, Incoming> {
@@ -108,6 +114,10 @@ interface Handlers<Own extends object, Payload, Incoming> {
    * Runs when this code is deployed over other code. `this` is the old state, with the initial
    * values of new properties, and `previous` a copy of the old state. A property stays until you
    * delete it. Return `this` or nothing to store the state, or `null` to refuse.
+   *
+   * If it runs later, for a write that has missed the deploy, `caller` has only the `id`, `user`
+   * and `claims` of the client that deployed. For that, copies and exports keep claims of up to
+   * 2 KB until the next deploy.
    */
   onUpgrade?(previous: unknown, caller: Caller<never>): Awaitable<Stored<Own> | null>
   /** Runs on each get, and returns the reply. Without this handler, the reply is the state. */
@@ -115,6 +125,12 @@ interface Handlers<Own extends object, Payload, Incoming> {
   /**
    * Runs when a timer of the object is due, and is retried if it fails. Code that never names
    * `setTimer` has a timer named `tick`, every ten minutes.
+   *
+   * A comment that names `setTimer` counts too, unless the file is bundled. A deploy adds `tick`
+   * only if the old code did not qualify for it and the object has no timer.
+   *
+   * When a failed tick finally succeeds, `due` is the time of the first failure, and `missed`
+   * counts the later ticks.
    */
   onTimer?(timer: Tick): unknown
   /**
@@ -126,7 +142,8 @@ interface Handlers<Own extends object, Payload, Incoming> {
   onAnswer?(answer: Answer): unknown
   /**
    * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies
-   * besides the homes: elements of `neighbors`, or their ids. It may change only `local`.
+   * besides the homes: elements of `neighbors`, or their ids. It may change only `local`. Each
+   * chosen node costs one operation, from an allowance that the other handlers do not share.
    */
   selectReplicas?(
     neighbors: readonly Neighbor[]
@@ -134,13 +151,20 @@ interface Handlers<Own extends object, Payload, Incoming> {
   ): Awaitable<readonly (string | Neighbor)[] | null | void>
   /**
    * Runs on a delete, and permits it only by returning `true`. Without it, only the creator may
-   * delete.
+   * delete. It runs once for each sibling, or only for those that the delete's context names.
    */
   onDelete?(caller: Caller<Payload>): Awaitable<boolean>
   /**
    * Runs when concurrent versions meet, and returns the version that replaces them. It must be
    * pure: it has no clock, no randomness, no node, and no `local`. It may set timers with `at`, and
    * clear them.
+   *
+   * The latest write comes last in `siblings`. Rivals and versions that have just been upgraded
+   * come first. If the siblings together exceed a limit, the handler gets them two at a time.
+   *
+   * A duration in the merged `replication.lifetime` lasts as long as the side that has it, or else
+   * counts from the latest write. A merge with an outranked rival never shortens the lifetime. The
+   * merged quorum applies from the next write on.
    */
   onMerge?(siblings: readonly Sibling<Own>[]): Awaitable<Stored<Own>>
 }

@@ -18,6 +18,9 @@ export interface IndexDeclaration {
   /**
    * A call fails with `UNIQUE_TAKEN` if it would give its instance a key that another has. Keys
    * with a null are exempt.
+   *
+   * During a rollout, it applies to all instances if either version declares it. A timer, a
+   * migration or `onAnswer` that takes a used key fails as if it had thrown, and is repeated.
    */
   readonly unique?: boolean
 }
@@ -88,7 +91,13 @@ export interface Query<Class extends IndexedClass, Name extends IndexName<Class>
   readonly reverse?: boolean | undefined
   /** The size of a page, at most 1,000. Default: 100. */
   readonly limit?: number | undefined
-  /** To continue a query, pass the `next` of the previous page. */
+  /**
+   * To continue a query, pass the `next` of the previous page.
+   *
+   * A plain cursor shows the key and id of the last item, and also fits another query whose index
+   * has the same key. The cursor of a filtered query or a live list needs the same index, direction
+   * and `where` values.
+   */
   readonly after?: string | undefined
 }
 
@@ -110,7 +119,13 @@ export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Cl
    * the scan.
    */
   readonly isPartial?: true
-  /** This result may miss instances or their latest changes, because of a deploy. */
+  /**
+   * This result may miss instances or their latest changes, because of a deploy.
+   *
+   * It is set if listing the outdated instances takes over five seconds, if most upgrades fail, if
+   * any fails in a rollback, or if an upgrade uses the rows of an instance that has over 64 MiB of
+   * them.
+   */
   readonly isProvisional?: true
   /** How many instances the index cannot hold, if any. `halley class status` names them. */
   readonly unindexed?: number

@@ -7,6 +7,10 @@
 //   interface Todo { title: string; links: { home?: URL } }
 //   await node.put('todo', { value: todo })
 //   // 'Todo' is not assignable to 'Unstorable<"links.home">'
+//
+// At run time, an instance of a subclass of `Date`, `Map` or `Set` becomes a plain one, except in a
+// workflow, which refuses it. Extra properties of these and of arrays are dropped. A result may
+// have `#private` fields if it has public fields too.
 
 /**
  * `T` if all of it can be stored; otherwise `Unstorable`, which no value satisfies. If a function

@@ -7,6 +7,10 @@
 //
 // Each topic has a UDP socket of its own. So a peer that joins again is listed at a new port, where
 // the others knock at once.
+//
+// Rates, for all topics together: 20 queries a second after a burst of 50, and 2 a second to one
+// node after 10; 20 knocks a second after a burst of 100. In each version of IP, a topic at rest
+// needs a query every 2.5 s, and a lookup every five minutes.
 
 import { TokenBucket } from '@halley/basics'
 import { guarded } from '@halley/clock'

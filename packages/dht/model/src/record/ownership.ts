@@ -13,6 +13,10 @@
 //
 // A version keeps the signature of the deploy that brought its code. So nobody can give an object
 // another's key, not even by an import.
+//
+// If the key hands the object over on one side of a partition and deploys other code on the other,
+// the deployed version is kept, but not used until the new key deploys with `adopt`. After
+// `handTo: 'nobody'`, only an export shows that version.
 
 import type { Millis } from '@halley/basics'
 import { FLAG, flagged, hex, optional, text, whole } from '../wire/codecs.ts'

@@ -1,5 +1,8 @@
 // The numbers (N, R, W) of an object, as in Dynamo (section 4.5): it has N copies, a read needs R
 // answers, and a write needs W acknowledgements.
+//
+// A put that names only some of N, R and W keeps the others. They are lowered to fit a smaller N,
+// and N rises to fit a larger R or W.
 import { ModelError } from '../errors.ts'
 import { REPLICAS } from '../settings/limits.ts'
 

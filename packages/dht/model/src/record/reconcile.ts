@@ -20,6 +20,10 @@
 //
 // All functions are pure, and stored versions never change. So nodes that hold the same versions
 // agree, in whatever order those arrived.
+//
+// A restored or separately created version shares no timers or lifetime with the others until they
+// merge. Equal states that both sides have created are no conflict, but without crdt fields any
+// further write on either side is. A tick does not survive a restore.
 import { defined } from '@halley/basics'
 import { SIBLINGS, TIMERS } from '../settings/limits.ts'
 import { areSameBytes } from '../wire/bytes.ts'

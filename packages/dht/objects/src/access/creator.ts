@@ -9,6 +9,11 @@
 //
 // An instance has the creator of its class (ordered/classes/src/classes/owners.ts). Its `owner` is
 // only the node of its first call.
+//
+// On an open network, the merge of two rivals that the homes could not rank has no creator.
+//
+// `inspect` shows the contents of the outbox, and the names of the timers of an object with an
+// `onGet`, only to the creator and to nodes that may export the object.
 
 import { defined } from '@halley/basics'
 import {

@@ -10,6 +10,11 @@
 // An instance also remembers the fields that earlier upgrades took out of its class (`removed`).
 // Example: version 1 has `balance = 100`, version 2 drops the field, and version 3 declares it
 // again. Treating `balance` as new would silently reset it to 100, so the plan lists it as `lost`.
+//
+// An instance remembers its last 2,000 removed fields. If its old code is missing, as after an
+// import from another cluster, fields that a method has cleared get their initial values again,
+// unless they are optional. If an instance has no rows and the edit removes no field, a former
+// accessor or a returning field gets its initial value, with a warning.
 import {
   decodeValue,
   type EncodedValue,

@@ -17,6 +17,10 @@
 //
 // 2. Batches of bans. If the bans do not fit into one entry, the owner signs a series of rules,
 //    each of which bans some of the users.
+//
+// The history records the last 200 revoked and the last 200 unbanned users. A node that has kept a
+// removed entry can still bring it back if its author's clock was more than a day ahead, or if a
+// concurrent `share` has overwritten the one that removed it.
 import {
   bytesOfText,
   ENTRY_BODY_BYTES,

@@ -66,6 +66,12 @@ const LOADING_PAGES = { ...NO_PAGES, isLoading: true } as const
  * A live list that grows page by page, and has each item once:
  * `usePaginatedQuery(issues.ofTeam, team)`. The query function takes `after?: string` as its last
  * parameter, passes it to `query`, and returns the page.
+ *
+ * An item that moves to another page stays on its old one for about a quarter of a second. If it
+ * moves again in that time, it can be missing or appear twice until the next update. If over 20
+ * pages of new items arrive at once, the list is cut there, and `loadMore` fetches the rest. The
+ * list restarts when the arguments change, the user signs out, or the cursors no longer fit the
+ * query.
  */
 export function usePaginatedQuery<Args extends unknown[], Item extends Identified>(
   method: Watchable<Args, Page<Item>> | Skipped,

@@ -44,7 +44,14 @@ export interface SwarmEvents {
   warning: [error: Error & { readonly code?: string }]
 }
 
-/** This node's part in a [topic that it has joined](../build/swarms.md). */
+/**
+ * This node's part in a [topic that it has joined](../build/swarms.md).
+ *
+ * A node opens at most 1,024 sockets to one peer. A connection that was opened only for a swarm is
+ * closed 5 to 10 s after its last socket, unless the program has a stream on it or has tagged the
+ * peer. So a visiting node that has joined a swarm restores lost connections to other visiting
+ * nodes only for its sockets.
+ */
 export interface Swarm extends EventEmitter<SwarmEvents>, AsyncDisposable {
   /** The sockets of the connected peers, by their ids. */
   readonly peers: ReadonlyMap<string, SwarmSocket>
@@ -63,6 +70,7 @@ export interface Swarm extends EventEmitter<SwarmEvents>, AsyncDisposable {
   /**
    * Withdraws the announcement, delivers what was written, and closes the sockets. A peer reads a
    * clean end only from a socket whose `end` was called. `node.stop()` and `await using` leave too.
+   * The delivery ends after two minutes, or when the peer has taken nothing for 20 s.
    */
   leave(): Promise<void>
 }
@@ -74,7 +82,7 @@ export interface Swarm extends EventEmitter<SwarmEvents>, AsyncDisposable {
 export interface SwarmSocket extends Duplex {
   /**
    * False while the bytes travel through a relay. The socket moves to a direct connection as soon
-   * as there is one.
+   * as there is one. The first 64 KiB leave at once, and the rest waits up to 5 s for that move.
    */
   readonly isDirect: boolean
   /** The bytes that have arrived. */

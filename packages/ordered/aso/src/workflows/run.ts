@@ -64,6 +64,10 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   /**
    * For a run that has ended: what a cleanup threw, or CLEANUP_ABANDONED if one was cut short.
    * After a cancellation also REQUEST_UNANSWERED, or the error of a run that had failed.
+   *
+   * It is set even if the function has caught the cleanup's error. After a cancellation, it is also
+   * set if a listener throws, if a cleanup exceeds a limit, or if the function throws another error
+   * before any cleanup.
    */
   readonly cleanupError?: RunError
   /**
@@ -203,6 +207,9 @@ export interface RunCommands<W extends Workflow = AnyWorkflow> {
   /**
    * Makes the run's waits and later steps throw RUN_CANCELLED, except in cleanup. A second call
    * ends the run once its cleanup has had ten seconds.
+   *
+   * A cancelled run still completes if nothing has thrown RUN_CANCELLED, no code has read the
+   * aborted `comet.signal`, and its listeners have changed neither the steps nor the result.
    */
   cancel(reason?: string, options?: CancelRunOptions): Promise<void>
 }
@@ -235,6 +242,10 @@ export interface ResumeOptions {
   /**
    * Discards the outcome on which the run has failed, and performs that step again, as the latest
    * code makes it. Of a cleanup, it retries the last steps that have failed. Default: false.
+   *
+   * In a cleanup, it does not repeat an aborted request, or a failed step if a later one may have
+   * taken effect. To repeat such a step, let the fix catch its error, and take it again at the end
+   * of the cleanup.
    */
   readonly retry?: boolean
 }

@@ -9,6 +9,8 @@
 // part. Each part names the token before it, so none can be missing, or come from another import.
 // Tokens can be guessed, so on an open network each stranger (a node that is neither a voter nor
 // trusted like one) has a hidden object of its own, and cannot replace the rows of another import.
+//
+// An abandoned import expires after ten minutes, or is replaced by the next import of its key.
 import { attachmentName, rowsFull } from '@halley/class-model'
 import {
   type Content,

@@ -11,6 +11,9 @@
 //                                   cancelled.json  the ids of the messages that an import has
 //                                                   cancelled (../import/cancelled.ts)
 //                                   about.json      written last, so a folder without it is no save
+//
+// A save takes as long as an export of its objects. It reads every object for an always-writable
+// class, a piped import, and an import of over 1,000 keys.
 import { appendFileSync, existsSync } from 'node:fs'
 import { access, constants, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
