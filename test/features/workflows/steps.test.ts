@@ -38,6 +38,7 @@ async function installed(t: TestContext): Promise<string> {
   await copy('@halley/model', '../../../packages/dht/model/src', {
     './json': './values/for-browsers.ts'
   })
+  await copy('@halley/basics', '../../../packages/dht/basics/src', { './*': './*.ts' })
   return packages
 }
 
