@@ -13,8 +13,9 @@ const PLACEHOLDER = randomUUID()
 let texts: string[] | undefined
 
 /**
- * A thousand results may arrive together, before the first is sent. So many characters of them stay
- * on the heap.
+ * At most this many characters of JSON text are kept in one iteration of the event loop. Further
+ * texts are dropped, and written again when they are sent. A thousand large results may arrive
+ * before the first is sent, and would otherwise all be on the heap.
  */
 const KEPT_CHARACTERS = 16 * 1024 * 1024
 
@@ -39,6 +40,7 @@ export class JsonText implements WrittenJson {
     return typeof this.#text === 'string' ? this.#text : this.#text()
   }
 
+  /** Within `stringify`: the placeholder. For any other caller: the parsed value. */
   toJSON(): unknown {
     if (texts === undefined) return JSON.parse(this.text)
     texts.push(this.text)

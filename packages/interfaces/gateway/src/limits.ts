@@ -89,8 +89,8 @@ export const GATEWAY_LIMITS = {
   /** Requests in flight on one connection, besides watches. */
   socketRequests: 1_024,
   /**
-   * Watches on all WebSockets together. The node's own limit misses those of query functions, and
-   * those whose client does not read.
+   * Watches on all WebSockets together. The node's own limit does not count the watches of query
+   * functions, nor watches whose client does not read.
    */
   socketWatches: 50_000,
   /** How often WebSockets are checked. Proxies close a silent connection after a minute. */
@@ -141,7 +141,7 @@ export interface BodyLimit {
 }
 
 export const BODY_LIMITS = {
-  /** A few options. It applies to each route that names no other. */
+  /** A few options. This limit applies to each route that names no other. */
   usual: { bytes: 64 * KiB, values: 1_024 },
   /** The arguments of a call, with every byte written as an escape, plus 64 KiB for whitespace. */
   call: { bytes: 7 * PAYLOAD_BYTES, values: PAYLOAD_BYTES },

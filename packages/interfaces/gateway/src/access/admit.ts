@@ -95,14 +95,16 @@ function bindToToken(
       request.method !== 'GET' && request.method !== 'HEAD' && request.complete && !need.isWaiting
     if (!isWriting && credential.refusal(need) !== undefined) connections.close(connection)
   }
+  // The tokens may have been reloaded while the request ran, so the idle connection is checked.
   response.once('finish', () => {
     connection.recheck = idleRecheck(connections, connection, credential)
     if (tokens() !== before) connection.recheck()
   })
 }
 
-// A separate function, so that the closure does not keep the last request of an idle connection in
-// memory.
+// Returns the `recheck` of an idle connection: if its token was removed, it has a few seconds to
+// show another. This is a separate function, so that the closure does not keep the last request of
+// an idle connection in memory.
 function idleRecheck(
   connections: Connections,
   connection: Connection,

@@ -58,6 +58,7 @@ export type CheckPage = (
   setHeader: SetHeader
 ) => Answer | undefined
 
+/** Creates the check that admit.ts runs for each HTTP request at one listening address. */
 export function pageChecker({
   names,
   origins,
@@ -104,8 +105,9 @@ export function pageChecker({
     const originHost = origin === undefined ? undefined : URL.parse(origin)?.host
     if (origin !== undefined && originHost !== host?.toLowerCase()) {
       const name = normalizeHost(originHost ?? '')
-      // A rebound page also counts as same-origin. Over HTTPS it would need a certificate that the
-      // proxy does not have.
+      // Sec-Fetch-Site also says `same-origin` for a page that uses DNS rebinding. So that header
+      // is believed only where rebinding gains nothing or cannot work. Over HTTPS, the page would
+      // need a certificate for its own name, which the proxy does not have.
       const isSafe = hasTokens || origin.startsWith('https:') || cannotBeRebound(name)
       const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
       if (!(hasTokens || isProxied) || !isOwnPage) throw foreignPage(origin, isProxied)

@@ -32,8 +32,8 @@ async function answerThen(route: Route, call: Call, ended: () => void): Promise<
   // A connection to a room keeps the arguments of its join.
   answer.rest?.then(ended, ended)
   if (answer.changes === undefined) return answer
-  // The `finally` in `statesThen` may never run if the client is gone, because nobody then asks for
-  // the next state.
+  // `ended` is also called on a disconnect. The `finally` in `statesThen` may never run if the
+  // client is gone, because nobody then asks for the next state.
   call.signal().addEventListener('abort', ended)
   return { ...answer, changes: statesThen(answer.changes, ended) }
 }

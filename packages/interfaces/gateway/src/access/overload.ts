@@ -1,11 +1,11 @@
 // Passes the requests for objects through the node's queue
-// (interfaces/gateway/src/access/request-queue.ts), which holds them back or refuses them while the
+// (request-queue.ts), which holds them back or refuses them while the
 // node is short of CPU. Health checks, metrics and operators' requests bypass it, and so do watches
 // and joins of rooms.
 //
-// The queue can judge only the requests that it sees. So while connections have long waited to be
-// accepted, accepting them takes precedence over starting requests. A health check on a new
-// connection then does not wait for the clients ahead of it to be served, either.
+// The queue can judge only the requests that it sees. So while new connections wait in the kernel's
+// queue for BEHIND_MS or longer, accepting them takes precedence over starting requests. A health
+// check on a new connection then does not wait for the clients ahead of it to be served, either.
 
 import type { LoadMeter } from '@halley/clock'
 import { KernelQueue, steadyMs } from '@halley/clock'
@@ -22,14 +22,16 @@ import { RequestQueue } from './request-queue.ts'
 const BEHIND_MS = 250
 
 /**
- * While accepting takes precedence, requests start once for this many windows of new connections.
- * So a flood of those cannot stop the other clients.
+ * While accepting takes precedence, queued requests still start each time that this many times the
+ * window (the limit on running requests) of new connections have been accepted. So a flood of
+ * connections cannot stop the other clients.
  */
 const ACCEPTED_WINDOWS = 4
 
 /**
- * Accepting takes no precedence once this share of `--http-connections` waits. A burst is better
- * off in the kernel's queue than refused.
+ * Accepting loses its precedence once the queued requests reach this share of `--http-connections`.
+ * More connections would soon be refused for lack of a slot, and a burst is better off waiting in
+ * the kernel's queue.
  */
 const WAITING_SHARE = 0.75
 
@@ -66,6 +68,7 @@ export class Overload {
   readonly #counts: ConnectionCounts
   readonly #queue = new RequestQueue()
   #isScheduled = false
+  /** How many connections had been accepted when queued requests were last started. */
   #acceptedByLastStart = 0
 
   constructor(load: LoadMeter, counts: ConnectionCounts) {
@@ -93,6 +96,7 @@ export class Overload {
     }
   }
 
+  /** Wraps a route for objects, so that its requests pass the queue. Others stay as they are. */
   guard(route: Route): Route {
     const { right, isForClass, isEndless, isJoin } = route.about
     const isForObjects = right === 'read' || right === 'write' || isForClass
@@ -101,8 +105,9 @@ export class Overload {
   }
 
   async #serve(route: Route, call: Call): Promise<Answer> {
-    // The adapters check the client of every write. That of a read is checked only after a wait,
-    // because the check costs time.
+    // A request whose client has disconnected is dropped. The adapters check that for every write.
+    // A read is checked here, and only if it may have waited for long, because the check costs
+    // time.
     if (route.method === 'GET' && (this.#isAcceptingLate || this.#load.unreadMs >= BEHIND_MS)) {
       await pendingDisconnects()
       if (call.isGone?.() && !(await call.isReceiving?.())) throw ERRORS.gone

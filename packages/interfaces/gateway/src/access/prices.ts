@@ -7,13 +7,14 @@ import { HalleyError } from 'halley'
 import type { Call } from '../call.ts'
 import { JsonText } from '../json-text.ts'
 
+/** The flat price of any request, and the price of each byte that is read or written. */
 const REQUEST_MS = 0.15
 const BYTE_MS = 0.000_02
 
 /**
  * The price of a value in a request, which is parsed, checked, encoded, and decoded for the
- * sandbox. It is that of the worst case, objects whose property names all differ. Numbers take a
- * tenth.
+ * sandbox. This is the price of the worst case: objects whose property names all differ. A number
+ * really costs a tenth of it.
  */
 const VALUE_IN_MS = 0.004
 const VALUE_OUT_MS = 0.002
@@ -63,6 +64,7 @@ export function priceOfUsage({ usage }: { readonly usage?: Usage }): number {
   return usage === undefined ? 0 : priceOfWork(usage)
 }
 
+/** The price of the work that a failed request has caused, as far as its error shows that. */
 export function priceOfFailure({ about }: Call, error: unknown): number {
   const steps = error instanceof HalleyError ? error.details.steps : undefined
   if (typeof steps === 'number') return steps * FAILED_STEP_MS
@@ -71,6 +73,7 @@ export function priceOfFailure({ about }: Call, error: unknown): number {
     : 0
 }
 
+/** Whether the visitor could have avoided the failure, for example by sending valid arguments. */
 export function isWrongRequest(error: unknown): boolean {
   // The sandbox checks these two just before the method runs, so they look as if the method had
   // thrown them.
@@ -79,7 +82,10 @@ export function isWrongRequest(error: unknown): boolean {
   return WRONG_REQUEST.test(ownCodeOf(error))
 }
 
-/** Empty for an error that a method has thrown, which can have any code. */
+/**
+ * The code of an error that Halley has raised. Empty if a method has thrown the error, because a
+ * method can choose any code.
+ */
 function ownCodeOf(error: unknown): string {
   if (error instanceof HalleyError && error.details.method !== undefined) return ''
   return error instanceof Error && 'code' in error ? String(error.code) : ''

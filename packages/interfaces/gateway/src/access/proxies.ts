@@ -13,7 +13,10 @@ export function namedProxies(named: readonly string[]): IsProxy {
   )
 }
 
-/** A range without a length counts as `/0`, which is hardly what its author meant. */
+/**
+ * Warns of each range that ends with its slash, such as `10.0.0.0/`. It counts as `/0`, which is
+ * hardly what the operator meant.
+ */
 export function proxyWarnings(named: readonly string[]): string[] {
   return named
     .filter((range) => range.split('/')[1]?.trim() === '')
@@ -24,8 +27,8 @@ export function proxyWarnings(named: readonly string[]): string[] {
 }
 
 /**
- * The gateway reads the length of a prefix as `Number` does. So a range may end in white space, as
- * a line of a file does.
+ * Rewrites the length of a range's prefix as plain digits. The length is read as `Number` reads it,
+ * so a range may end in white space, as a line of a file does.
  */
 function withPlainPrefix(range: string): string {
   const [address, bits] = range.split('/')

@@ -39,6 +39,7 @@ export async function readReloaded<T>(
   const names = each.join(' and ')
   const readers = await Promise.all(each.map((file) => createReader(code, file)))
   const read = async () => (await Promise.all(readers.map((reader) => reader()))).join('\n')
+  // The text that `parse` has last rejected, until a reload succeeds.
   let refused: string | undefined
   const use = (text: string) => {
     try {

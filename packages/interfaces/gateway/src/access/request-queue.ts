@@ -1,3 +1,26 @@
+// The queue in front of a node that is short of CPU. It decides when each request starts, and which
+// requests are refused. overload.ts drives it, and passes it the time.
+//
+// The backlog is the number of requests that have arrived and were not served. Only a backlog that
+// keeps growing shows overload. The backlog of a burst shrinks, and that of a fixed number of
+// clients stays level, however long they wait.
+//
+//   growing for       state        requests start                     refused
+//   ───────────────   ──────────   ────────────────────────────────   ──────────────────────
+//   under SURGE_MS    steady       at once, or the oldest first       none
+//   SURGE_MS          surging      the newest first                   none
+//   OVERLOAD_MS       overloaded   the newest first                   after waiting STALE_MS
+//
+// Clients that are willing to wait, such as an import, gain nothing from a refusal. So until some
+// client has given up or been turned away, overload begins only after PATIENT_MS of growth.
+//
+// Starting the newest first keeps most answers quick, whereas the oldest first would make all of
+// them late (Maurer, "Fail at Scale", 2015). Sources (client addresses) take turns, and the
+// requests of one connection keep their order.
+//
+// A request starts only if the window (request-window.ts), the limit on running requests, has room.
+// The window does not limit requests that wait for a disk or a distant node. Admission control
+// (dht/request-path/src/request/admission.ts) limits those.
 import type { Millis } from '@halley/basics'
 import { RequestWindow } from './request-window.ts'
 
@@ -10,14 +33,14 @@ const STALE_MS = 100
 const LEVEL_MS = 1_000
 
 /**
- * Refused clients that try again look like growth, too. So after this time the growth has to show
- * again without refusals.
+ * Refused clients that try again look like growth, too. So after this time the queue returns to
+ * `steady`, and the backlog has to grow again before more requests are refused.
  */
 const REVIEW_MS = 30_000
 
 /**
- * A node whose event loop lags less than this has CPU to spare, so its backlog is not for this
- * queue to judge.
+ * A node whose event loop lags less than this has CPU to spare, so its backlog does not count as
+ * growth, unless the window is already limited.
  */
 const IDLE_LAG_MS = 4
 
@@ -42,15 +65,18 @@ interface Waiting {
   readonly since: Millis
 }
 
-/** A time in which the backlog has kept reaching new highs. */
+/** A period in which the backlog has kept reaching new highs. */
 interface Growth {
   readonly since: Millis
+  /** When the backlog last reached a new high. */
   highAt: Millis
+  /** The largest backlog so far. */
   high: number
   /** Requests that have left the queue unserved. They still count towards the backlog. */
   dropped: number
   /** How long the growth has to last to be overload. */
   overloadMs: Millis
+  /** Whether a client has given up, or was turned away, in this period. */
   hasLostClient: boolean
 }
 
@@ -115,19 +141,23 @@ export class RequestQueue {
     this.#noteBacklog(now)
   }
 
-  /** Further requests wait where they cannot be counted, so the backlog is taken to have grown. */
+  /**
+   * Called when further requests wait in the kernel's queue, where they cannot be counted. The
+   * backlog then counts as still growing.
+   */
   overflowed(now: Millis): void {
     this.#growth.highAt = now
   }
 
-  /** A client has failed because of the backlog, without reaching this queue. */
+  /** Called when a client has given up or was turned away, for example for lack of a connection. */
   lostClient(): void {
     this.#growth.hasLostClient = true
   }
 
   /**
-   * The requests of the last `ms` may have been sent at once, and were only discovered one by one.
-   * The growth has to outlast them.
+   * Called when the requests of the last `ms` may have been sent all at once, and were only
+   * accepted one by one. Such a burst looks like growth, so overload begins no earlier than
+   * LEVEL_MS after it.
    */
   mayBeBurst(ms: Millis): void {
     if (this.#state === 'overloaded') return
@@ -158,7 +188,7 @@ export class RequestQueue {
     window.sampled(lagMs, now)
     const { since, highAt } = this.#growth
     const hasSpareCpu = !Number.isFinite(window.size) && lagMs < IDLE_LAG_MS
-    // A short backlog reaches new highs by chance.
+    // A backlog that the node serves in a quarter of a second reaches new highs by chance.
     const isShort = this.#backlog <= window.endedLately
     if (hasSpareCpu || isShort || now - highAt > LEVEL_MS || now - since > REVIEW_MS)
       this.#growth = growthFrom(now, window.running + this.#waiting)
@@ -175,8 +205,8 @@ export class RequestQueue {
     const { since, highAt, high, overloadMs, hasLostClient } = this.#growth
     const grownMs = highAt - since
     if (grownMs < SURGE_MS || high <= FEW_REQUESTS / 4) return 'steady'
-    // A pool of clients that starts up slowly grows too. It is left alone unless it would wait for
-    // over a second.
+    // A pool of clients that starts up slowly makes the backlog grow, too. So nothing is refused
+    // unless serving the backlog would take over a second (`endedLately` covers a quarter).
     const isLong = high > Math.max(FEW_REQUESTS, 4 * this.#window.endedLately)
     const isFailing = hasLostClient || grownMs >= PATIENT_MS
     return grownMs >= overloadMs && isLong && isFailing ? 'overloaded' : 'surging'
@@ -198,7 +228,10 @@ export class RequestQueue {
     growth.highAt = now
   }
 
-  /** Removes a request of the source whose turn it is. */
+  /**
+   * Removes a request of the source whose turn it is. `which` only chooses the connection: the
+   * request is always that connection's oldest.
+   */
   #take(which: 'oldest' | 'newest'): QueuedRequest {
     const [source, list] = this.#bySource.entries().next().value!
     const { connection } = list.at(which === 'oldest' ? 0 : -1)!.request

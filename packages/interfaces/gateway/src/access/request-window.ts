@@ -1,10 +1,10 @@
 // How many requests a node runs at a time while others wait in its queue (request-queue.ts).
 //
 // The window shrinks only if two signs agree: work waits for the CPU, and requests take longer than
-// usual. The first alone may be due to other programs, and the second alone to a disk or a distant
-// node. Running fewer requests would help in neither case, so the window then grows. The latency is
-// the median, because a lack of CPU delays all requests, whereas a failed peer delays only those
-// for its keys.
+// usual. A wait for the CPU alone may be due to other programs, and a longer latency alone to a
+// disk or a distant node. Running fewer requests would help in neither case, so the window then
+// grows. The latency is the median, because a lack of CPU delays all requests, whereas a failed
+// peer delays only those for its keys.
 import type { Millis } from '@halley/basics'
 
 /**
@@ -15,14 +15,14 @@ const TARGET_LAG_MS = 8
 const TARGET_DELAY_MS = 100
 
 /**
- * A request takes up room for one to two such periods. By then it is waiting for something else
- * than the CPU.
+ * A running request counts against the window for one to two such periods. If it takes longer, it
+ * is waiting for something other than the CPU.
  */
 const PERIOD_MS = 500
 
 /**
- * The weight of a sample in the usual latency. That falls quickly and rises slowly, so that the
- * start of a surge does not become usual.
+ * The weight of a sample in the moving average of the usual latency. The average falls quickly and
+ * rises slowly, so that the start of a surge does not become usual.
  */
 const WEIGHT = { falling: 0.1, rising: 0.01 }
 
@@ -38,7 +38,7 @@ interface Period {
 export class RequestWindow {
   /** Infinite while no request has to wait. */
   size = Number.POSITIVE_INFINITY
-  /** All running requests, whether or not they still take up room. */
+  /** All running requests, including those that no longer count against the window. */
   running = 0
   /** About how many requests have ended in the last quarter of a second. */
   endedLately = 0
@@ -46,6 +46,7 @@ export class RequestWindow {
   #lastPeriod: Period = { since: 0, running: 0 }
   /** The latencies of the requests that have ended since the last sample. */
   #latencies: Millis[] = []
+  /** The median of the latest sample that had any latencies. */
   #latencyMs = 0
   #usualMs: number | undefined
   /** Above 1, too many requests are running. */
@@ -71,6 +72,7 @@ export class RequestWindow {
     }
   }
 
+  /** Updates the pressure from the event loop's lag and the latencies since the last call. */
   sampled(lagMs: Millis, now: Millis): void {
     if (now - this.#period.since >= PERIOD_MS) {
       this.#lastPeriod = this.#period
@@ -98,7 +100,8 @@ export class RequestWindow {
   #noteLatency(ms: number): void {
     const usualMs = this.#usualMs ?? ms
     this.#latencyMs = ms
-    // Requests that run one at a time cannot be delaying each other.
+    // While the window is limited, the usual latency may only fall, or the overload would become
+    // usual. The exception is a window of one request: requests then cannot delay each other.
     const mayRise = !Number.isFinite(this.size) || this.size < 2
     const weight = ms < usualMs ? WEIGHT.falling : WEIGHT.rising
     this.#usualMs = ms < usualMs || mayRise ? usualMs + weight * (ms - usualMs) : usualMs

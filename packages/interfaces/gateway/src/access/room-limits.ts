@@ -31,7 +31,7 @@ const ROOM_RATES = {
  */
 const CONNECTIONS = { socket: 1_000, visitorSocket: 100 }
 
-/** A message is charged as one more message for each this many characters. */
+/** A long message counts as several: as one, plus one for every 2,000 characters. */
 const MESSAGE_CHARACTERS = 2_000
 
 /**
@@ -85,7 +85,8 @@ export class SocketLimits {
   }
 
   /**
-   * Returns for how many milliseconds the socket should not be read.
+   * Counts a message against the rates. Returns for how many milliseconds the socket should not be
+   * read.
    * @param request the join that the message belongs to
    */
   charge(request: number | undefined, characters: number): number {
@@ -95,7 +96,8 @@ export class SocketLimits {
       'connection',
       count
     )
-    // What one connection sends beyond its own rate must not slow its neighbours.
+    // A message beyond its connection's own rate is not charged to the address, so that it does not
+    // slow the other visitors there.
     if (ownMs > 0 || !this.#isVisitor()) return ownMs
     const shared = this.#addresses.get(this.#source) ?? bucketOf('address')
     this.#addresses.set(this.#source, shared)
@@ -108,8 +110,8 @@ function bucketOf(rate: keyof typeof ROOM_RATES): TokenBucket {
 }
 
 /**
- * Returns the milliseconds until the bucket is no longer overdrawn. A debt beyond the longest pause
- * is forgiven.
+ * Takes `count` tokens, even if the bucket has fewer. Returns the milliseconds until it is no
+ * longer overdrawn. A debt beyond the longest pause is forgiven.
  */
 function overdraw(bucket: TokenBucket, rate: keyof typeof ROOM_RATES, count: number): number {
   const tokensPerMs = ROOM_RATES[rate].gain / ROOM_RATES[rate].everyMs

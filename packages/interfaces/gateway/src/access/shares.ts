@@ -3,8 +3,8 @@
 //
 // A visitor is a client whose token has only the scope `call` or `owned`. Each of its requests has
 // a price in milliseconds of CPU (prices.ts), which is charged to token buckets. Handlers and
-// parsers cannot be interrupted, so others suffer not only from how much a visitor takes, but from
-// the size of the pieces. Hence two kinds of requests:
+// parsers cannot be interrupted, so other clients are delayed by the length of each single request,
+// not only by a visitor's total. Hence two kinds of requests:
 //
 //   light   delayed, so that the visitor takes at most a third of the time, and less while the node
 //           is busy
@@ -23,13 +23,14 @@ import type { Visitor } from '@halley/model'
 /** A request above this price is heavy. */
 export const HEAVY_MS = 4
 
+/** The token buckets of each visitor, in milliseconds of CPU. */
 const RATES = {
   light: { size: 30, gain: 1, everyMs: 3 },
   heavy: { size: 150, gain: 1, everyMs: 10 },
   failed: { size: 300, gain: 1, everyMs: 50 },
   /**
-   * The runs and states of open watches. One write sets off all of them, so the allowed burst is
-   * large.
+   * For the handler runs and the results of open watches. One write can trigger all of them, so the
+   * allowed burst is large.
    */
   watching: { size: 1_000, gain: 1, everyMs: 3 }
 } as const satisfies Record<string, Rate>
@@ -53,8 +54,8 @@ const STRAIN = { step: 1.5, most: 24 }
 const PRESENT_MS = 2_000
 
 /**
- * A visitor under a penalty is taken to hurt others for this long after their last request. It may
- * have stalled the node, and kept their later requests from being read.
+ * Replaces PRESENT_MS while a visitor is under a penalty. That visitor may have stalled the node,
+ * so that the other clients' later requests were not even read.
  */
 const PRESENT_IN_PENALTY_MS = 10_000
 
@@ -71,6 +72,7 @@ const DECAY = 0.8
 /** Stands for all clients that are not visitors. */
 const TRUSTED: Visitor = ''
 
+/** One request of a visitor. */
 export interface Visit {
   readonly visitor: Visitor
   readonly connection: object
@@ -123,7 +125,7 @@ export class Shares {
   readonly #heavyConnections = new WeakSet<object>()
   /** The client that made the latest request. */
   #latest = TRUSTED
-  /** When the latest client made its last request, and when any other did. */
+  /** When `#latest` made its last request, and (`#otherAt`) when any other client did. */
   #latestAt = Number.NEGATIVE_INFINITY
   #otherAt = Number.NEGATIVE_INFINITY
   /** When a connection that has had only light requests got its last answer. */
@@ -219,13 +221,18 @@ export class Shares {
     return waitMs
   }
 
+  /**
+   * Updates the expected price of the next request of this kind. It rises at once, and falls
+   * slowly. During a penalty it does not fall.
+   */
   #remember(
     { kinds, penaltyUntil }: Account,
     { kind, inputMs }: Visit,
     workMs: number,
     now: Millis
   ): void {
-    // Large arguments say nothing about the next call of the method, which may be somebody else's.
+    // A request with large arguments is not remembered. It says nothing about the next call of the
+    // method, which may come from another person at the same address.
     if (inputMs > HEAVY_MS) return
     const expected = Math.max(workMs, (kinds.get(kind) ?? 0) * (now < penaltyUntil ? 1 : DECAY))
     if (expected > HEAVY_MS / 4) kinds.set(kind, expected)
@@ -243,10 +250,15 @@ export class Shares {
     heavy.charge(this.#hurtsOthers(visitor, now) ? ms : Math.min(ms, Math.max(0, heavy.tokens)))
   }
 
+  /** Whether any other client has used the node lately. */
   #hasOthers(visitor: Visitor, now: Millis, withinMs = PRESENT_MS): boolean {
     return now - (visitor === this.#latest ? this.#otherAt : this.#latestAt) < withinMs
   }
 
+  /**
+   * Whether a heavy request of the visitor would delay anybody: another client, or a connection
+   * that has had only light requests, which may be at the visitor's own address.
+   */
   #hurtsOthers(visitor: Visitor, now: Millis): boolean {
     const withinMs =
       now < this.#accountOf(visitor, now).penaltyUntil ? PRESENT_IN_PENALTY_MS : PRESENT_MS

@@ -17,7 +17,10 @@ import { BODY_LIMITS, type BodyLimit } from '../limits.ts'
  */
 const VALUE_HEAP_BYTES = 128
 
-/** A request with no more values is not charged. They take about as much as the request itself. */
+/**
+ * A request with at most this many values is not charged. Its values take about as much heap as
+ * the request itself.
+ */
 const UNCHARGED_VALUES = 64
 
 export function bodyLimitOf({ about }: Route): BodyLimit {
@@ -61,6 +64,7 @@ export class ParsedValues {
   }
 
   /**
+   * Charges the values of a request to its client's address.
    * @returns a function that releases the values, which is idempotent; undefined if they are not
    *   charged
    * @throws HalleyError BUSY

@@ -33,6 +33,7 @@ export type Tokens = (token: string) => Grant | undefined
 /** Returns the tokens as of their last reload. Undefined if clients need none. */
 export type CurrentTokens = (() => Tokens) | undefined
 
+/** What a request requires of its client's token. */
 export interface Need {
   /** The right that the client's token must grant. */
   readonly right: Right | 'none'
@@ -40,7 +41,10 @@ export interface Need {
   readonly isForVisitors?: true
   /** The right `owned` is enough, too. */
   readonly isForOwnedKeys?: true
-  /** The class that this right must name. Absent if the request concerns no class. */
+  /**
+   * The class that a token with the right `call` must name. Absent if the request concerns no
+   * class.
+   */
   readonly className?: string | undefined
 }
 
@@ -112,8 +116,8 @@ export class Credential {
   }
 
   /**
-   * Whether the token has only the right `call` or `owned`. One that has just been removed counts
-   * as such.
+   * Whether the token has only the right `call` or `owned`. Where tokens are required, a missing or
+   * unknown one, such as one that was just removed, counts as a visitor's too.
    */
   readonly isVisitor = (): boolean =>
     this.#currentTokens !== undefined && /^(?:call|owned)$/.test(this.grant?.right ?? 'call')

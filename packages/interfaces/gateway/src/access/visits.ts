@@ -27,14 +27,14 @@ import {
 import { type Decision, MAX_WAIT_MS, Shares, type Visit } from './shares.ts'
 
 /**
- * A refusal is delayed by this much for each refusal that the visitor has waiting. Otherwise the
- * visitor would send its next request at once.
+ * A refusal is not sent at once. It is delayed by this much, times the number of the visitor's
+ * refusals that are being delayed. Otherwise the visitor would send its next request at once.
  */
 const HOLD_MS = 100
 
 /**
- * During a longer wait than this, a WebSocket is not read, because its client can send without
- * waiting for answers.
+ * While a request is delayed for longer than this, its WebSocket is not read, because its client
+ * can send without waiting for answers.
  */
 const PAUSE_MS = 50
 
@@ -76,6 +76,7 @@ export class Visits {
    * it is a watch, the address and the path.
    */
   readonly #meters = new Map<string, Set<Meter>>()
+  /** The user of each verified JWT, by the JWT's hash. */
   readonly #users = new LruMap<string, Visitor>(JWTS)
   /** How many delayed refusals each visitor has waiting. */
   readonly #held = new CountMap<Visitor>()
@@ -106,7 +107,10 @@ export class Visits {
     return run(call)
   }
 
-  /** @param join the request that opens the connection whose emits are to be charged */
+  /**
+   * Returns the function that charges each emit (a call without a response) of a room's connection.
+   * @param join the request that opens the connection whose emits are to be charged
+   */
   meterOf(join: Call): NonNullable<Call['meter']> {
     return (method, send) => {
       if (join.isVisitor()) return this.#emit({ ...join, params: [...join.params, method] }, send)
@@ -162,8 +166,8 @@ export class Visits {
     if ('retryAfterMs' in decision) {
       this.#held.add(visitor, 1)
       const held = this.#held.of(visitor)
-      // Refusals that end together would bring their next requests together, and reading those
-      // stalls the node.
+      // The delay is partly random. Refusals that are sent together would make their clients retry
+      // together, and reading all those requests would stall the node.
       await pause(call, Math.min(MAX_WAIT_MS, held * HOLD_MS) * (1 - Math.random() / 2))
       this.#held.add(visitor, -1)
       if (!gone.aborted) decision = this.#shares.decide(visit, this.#now())
@@ -171,11 +175,12 @@ export class Visits {
     if ('retryAfterMs' in decision) throw this.#busy(decision.retryAfterMs)
     this.counts.delayed++
     if (decision.waitMs > 0) await pause(call, decision.waitMs)
-    // The client may have sent the request to another node since.
+    // A request whose client has left is not run, because it may have gone to another node since.
     if (gone.aborted) throw this.#busy(0)
     return decision.paidMs
   }
 
+  /** Runs a request that has one answer, and then charges its real price. */
   async #ask({ call, visit, paidMs, jwt }: Ticket, run: Run): Promise<Answer> {
     let handlerMs = 0
     const unmeter = this.#addMeter(call, (ms) => {
@@ -220,6 +225,7 @@ export class Visits {
     )
   }
 
+  /** Starts a watch, which ends with BUSY once the visitor has used up its share. */
   async #watch(ticket: Ticket, run: Run): Promise<Answer> {
     const { call } = ticket
     const overdrawn = new AbortController()
@@ -232,13 +238,15 @@ export class Visits {
       : answer
   }
 
+  /** Passes on the states of a watch, and charges the handler runs and the output of each. */
   async *#states(
     { call, visit, paidMs, jwt }: Ticket,
     states: AsyncIterable<State>,
     overdrawn: AbortController
   ): AsyncGenerator<State, void, void> {
-    // Until its first state, a watch is charged like a call, whose work `firstMs` adds up.
-    // Afterwards that is undefined, and work is charged as it comes.
+    // Until its first state, a watch is charged like a call: `firstMs` adds up its work, and
+    // `settle` charges the sum. From then on `firstMs` is undefined, and work is charged as it
+    // comes.
     let firstMs: number | undefined = 0
     const settle = (hasFailed: boolean): void => {
       if (firstMs !== undefined) this.#shares.settle(visit, paidMs, firstMs, hasFailed, this.#now())
@@ -252,8 +260,8 @@ export class Visits {
       }
     }
     const unmeter = this.#addMeter(call, charge)
-    // The `finally` below may never run if the client is gone, because nobody then asks for the
-    // next state.
+    // The meter is also removed on a disconnect. The `finally` below may never run if the client is
+    // gone, because nobody then asks for the next state.
     call.signal().addEventListener('abort', unmeter)
     try {
       for await (const state of states) {

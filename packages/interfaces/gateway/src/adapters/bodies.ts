@@ -14,8 +14,9 @@ const TYPES = {
 } as const
 
 export function decodeBodies(app: FastifyInstance): void {
-  // Fastify rejects a Content-Type with spaces around `=`, or with a harmless malformed parameter.
-  // Only the charset matters here.
+  // Reduces the Content-Type to its type and charset, or gives it the route's `assumedType`.
+  // Fastify would otherwise reject one with spaces around `=`, or with a harmless malformed
+  // parameter.
   app.addHook('onRequest', ({ headers, routeOptions }, _, done) => {
     const [given = '', ...parameters] = headers['content-type']?.split(';') ?? []
     const assumed = routeOptions.config.about?.assumedType

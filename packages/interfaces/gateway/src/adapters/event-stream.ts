@@ -37,8 +37,8 @@ export async function asEventStream(
   // The headers wait for the first state, so that a refused watch gets an error status.
   const first = await changes.next()
   if (first.done) throw new HalleyError('STOPPING', 'this node is shutting down')
-  // A watch may be silent for long, so it would notice late that its client has left. It ends at
-  // the FIN.
+  // A watch ends as soon as its client closes its sending side (FIN). It may write nothing for a
+  // long time, and would otherwise notice late that the client has left.
   const { socket } = request
   if (socket.readableEnded) socket.destroy()
   else socket.once('end', () => socket.destroy())
@@ -128,7 +128,8 @@ async function* metered(
   for await (const text of texts) {
     const bytes = Buffer.from(text)
     let timer: NodeJS.Timeout | undefined
-    // While this state waits, the previous one is still in the socket's buffer.
+    // Twice the size is charged, because the previous state is still in the socket's buffer while
+    // this one waits.
     connections.hold(connection, 2 * bytes.length)
     try {
       for (let at = 0; at < bytes.length; at += PIECE_BYTES) {

@@ -26,12 +26,12 @@ const PIECES_PROTOCOL = 'halley.pieces'
 /** Minimum interval between two empty pieces, in milliseconds. Clients wait for several seconds. */
 const PROGRESS_MS = 500
 
-/** A piece of ASCII takes a second at 64 kbit/s. */
+/** The length of a piece. If it is ASCII, it takes a second at 64 kbit/s. */
 const PIECE_CHARACTERS = 8_192
 
 /**
- * More answers do not wait for the end of the iteration. As text they are on the heap, and as
- * frames not.
+ * Once this much is queued, it is written without waiting for the end of the iteration. Queued text
+ * takes up the heap, whereas encoded frames do not.
  */
 const QUEUED_CHARACTERS = 1024 * 1024
 
@@ -83,7 +83,7 @@ export class Outbox {
     return this.#socket.protocol === PIECES_PROTOCOL
   }
 
-  /** What the client has yet to receive, beyond the buffers of the kernel. */
+  /** The bytes that wait in this process for the client. The kernel's buffers are not counted. */
   get unreadBytes(): number {
     return this.#queuedCharacters + this.#socket.bufferedAmount
   }

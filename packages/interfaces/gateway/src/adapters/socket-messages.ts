@@ -45,6 +45,7 @@ export function readMessage(text: string): Message {
     return 'body' in message ? withBody(message, text, JSON.stringify(message.body)) : message
   }
   const { end, values } = outlineOf(text, start)
+  // The envelope is the message with `0` in place of its body, so it is cheap to parse.
   const envelope = `${text.slice(0, start)}0${text.slice(end)}`
   return withBody(readEnvelope(envelope), envelope, text.slice(start, end), values)
 }

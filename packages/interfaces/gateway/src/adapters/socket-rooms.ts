@@ -10,6 +10,9 @@
 //   → {"to": 1, "body": {"leave": true}}
 //   ← {"id": 1, "status": 200, "body": {"updates": [{"type": "left", "reason": "left"}]}}
 //
+// In this file, a "connection" is one client's stay in one room, and a `Member` manages it. One
+// WebSocket can carry many.
+//
 // Most of a room's cost is writing to its sockets. So an update is encoded once for all its
 // listeners, and the updates of a few milliseconds go to a socket in one write.
 import { steadyMs } from '@halley/clock'
@@ -72,6 +75,7 @@ export class SocketRooms implements JoinedRooms {
   readonly #socket: RoomSocket
   /** By the id of the request that has joined. */
   readonly #members = new Map<number, Member>()
+  /** Whether the socket is not being read, because it has exceeded a rate limit. */
   #isPaused = false
 
   constructor(socket: RoomSocket) {
@@ -114,15 +118,15 @@ export class SocketRooms implements JoinedRooms {
   }
 
   /**
-   * Passes a message to the connection that `request` has opened. The message may cross the end of
-   * that connection, so an unknown request is no error.
+   * Passes a message to the connection that `request` has opened. The client may have sent it just
+   * before that connection ended, so an unknown request is no error.
    */
   receive(request: number, body: Body | undefined): void {
     this.#slow(request, body?.text.length ?? 0)
     if (body !== undefined) this.#members.get(request)?.receive(body)
   }
 
-  /** The token of the socket no longer allows the request. */
+  /** Ends the connection that `request` has opened, because the token no longer allows it. */
   expire(request: number): void {
     this.#members.get(request)?.leave('expired')
   }
@@ -168,6 +172,7 @@ class Member {
   #unsent = ''
   #hasJoined = false
   #isLeaving = false
+  /** Whether the room's updates are held back until the client has read the earlier ones. */
   #isPaused = false
   #isRenewing = false
   #hasEnded = false
@@ -225,6 +230,7 @@ class Member {
     }
   }
 
+  /** Writes the unsent updates as one answer, and holds back later ones if the client is slow. */
   flush(): void {
     const { outbox } = this.#socket
     if (this.#unsent === '') return
@@ -269,6 +275,7 @@ class Member {
       })
   }
 
+  /** Queues an update from the room for the next flush. */
   #hear(update: RoomUpdate): void {
     if (update.type === 'left') return this.#end(update)
     if (this.#hasEnded) return
@@ -294,7 +301,7 @@ class Member {
 
 /**
  * The error of a failed join. It has the `reason` in its details: a method can throw any code, so
- * only that tells the client whether to join again.
+ * only the reason tells the client whether to join again.
  */
 function refusalOf(error: Error | undefined, reason: Left['reason']): Error {
   if (error === undefined)
@@ -324,7 +331,8 @@ function textOf(update: RoomUpdate, takesTypes: boolean): string {
 }
 
 /**
- * Peers are converted one at a time, while they are written. Decoded, all could exhaust the heap.
+ * The update, ready for JSON.stringify. The room's other connections (peers) are converted one at a
+ * time, while they are written. Decoding all of them at once could exhaust the heap.
  */
 function jsonOf(update: RoomUpdate, convert: (value: Value) => unknown): unknown {
   const deferred = (peer: unknown) => ({ toJSON: () => convert(peer as Value) })

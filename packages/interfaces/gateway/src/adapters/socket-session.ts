@@ -67,8 +67,8 @@ class Pending {
   /** It counts towards the limit on watches, and not towards that on requests. */
   isWatch = false
   /**
-   * The request's route has begun, and may have run a handler. It stays false for a watch or a
-   * join.
+   * Whether the request's route has begun, and so may have run a handler. It stays false for a
+   * watch or a join.
    */
   mayHaveActed = false
   #aborter: AbortController | undefined
@@ -124,7 +124,10 @@ export class Session {
   #hasMessage = false
   /** The bytes of the pongs that the last read completed. */
   #pongBytes = 0
-  /** Set if the token is invalid. The connection then ends as soon as its writes are answered. */
+  /**
+   * The error, if the token is no longer valid. The connection then ends as soon as its writes are
+   * answered.
+   */
   #revoked: GatewayError | undefined
   /** Whether anything arrived since the last check. */
   #isAlive = true
@@ -192,8 +195,8 @@ export class Session {
       const message = readMessage(text)
       const { token, cancel, to, id } = message
       const earlier = id === undefined ? undefined : this.#inFlight.get(id)
-      // The client in a stored page may give all its pings one id, and a stalled link delivers two
-      // at once.
+      // An id may be used again only by a ping. A web page that was published earlier may bundle an
+      // old client, which gives all its pings one id, and a stalled link delivers two at once.
       if (earlier !== undefined && !(earlier.isPing && message.path === PING_PATH))
         throw invalid(`the request ${id} is still in flight; give each one its own id`)
       if (token !== undefined) this.#useToken(token)
@@ -208,6 +211,7 @@ export class Session {
     }
   }
 
+  /** Runs one request and sends its answer. `text` is the whole message, for its size. */
   async #serve(id: number, message: Message, text: string): Promise<void> {
     const startMs = steadyMs()
     const { metrics, routes, failed, connections } = this.#endpoint
@@ -368,6 +372,7 @@ export class Session {
     }
   }
 
+  /** Stops counting the request as in flight. Idempotent. */
   #forget(pending: Pending): void {
     if (pending.isWatch) {
       pending.isWatch = false
@@ -449,8 +454,8 @@ export class Session {
   }
 
   /**
-   * Closes an idle connection. A busy one is pinged, and cut off if the client has not responded by
-   * the next check.
+   * Called at intervals by sockets.ts. Closes an idle connection. A busy one is pinged, and cut off
+   * if the client has not responded by the next check.
    */
   check(nowMs: number): void {
     if (this.#inFlight.size === 0) {
@@ -473,7 +478,7 @@ export class Session {
     else if (this.#silentSeconds > GATEWAY_LIMITS.roomPingSeconds) this.#socket.ping()
   }
 
-  /** The gateway is stopping. */
+  /** Called when the gateway stops: leaves all rooms, and closes once nothing is in flight. */
   finish(): void {
     this.#rooms.stop()
     this.#closeIfDue()
@@ -492,7 +497,8 @@ export class Session {
   #fail(error: unknown): void {
     if (!this.#outbox.isOpen) return
     const answer = this.#endpoint.failed(error)
-    // The client in a stored page may report this error for each request in flight.
+    // With requests in flight, the error says that their outcome is unknown. An old client, bundled
+    // in a published page, may report this error for each of them.
     this.#outbox.closeWithError(this.#inFlight.size === 0 ? answer : withUnknownOutcome(answer))
   }
 }

@@ -193,7 +193,8 @@ export class Connections {
     const { counts, notice } = this.#options
     const { allowed } = counts
     const largest = this.#inSlots.largest()
-    // With a difference of only one, two sources would keep taking the slot from each other.
+    // A slot is taken only from a source that has at least two more. With a difference of one, two
+    // sources would keep taking the slot from each other.
     if (largest.size > this.#inSlots.countOf(connection.source) + 1) {
       const leastBusy = maxBy(largest, ({ requests }) => -requests) as Connection
       this.drop(

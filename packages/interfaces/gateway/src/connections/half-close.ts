@@ -1,9 +1,10 @@
-// Tells a client that has closed only its sending side, and still wants its answers (RFC 9112,
-// section 9.6), from one that is gone. Both send a FIN, but only the second answers data with a
-// reset.
+// Distinguishes two kinds of HTTP client that have sent a FIN: one that has closed only its sending
+// side and still wants its answers (RFC 9112, section 9.6), and one that is gone. Only a client
+// that is gone answers data with a reset.
 //
-// Every answer begins with "HTTP/1.1 ". So these bytes are sent early, one by one, and left out of
-// the answer. The write after a reset fails, which closes the connection.
+// So the gateway "probes" the client with data. Every answer begins with "HTTP/1.1 ". These bytes
+// are sent early, one by one, and are later left out of the answer. The write after a reset fails,
+// which closes the connection.
 import type { Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
@@ -18,14 +19,17 @@ const probes = new WeakMap<Socket, Promise<void>>()
 /** The sockets that have passed their probe. */
 const halfClosed = new WeakSet<Socket>()
 
-/** By default, Node.js ends a connection at the client's FIN. Its types lack this property. */
+/**
+ * Keeps connections open after the client's FIN, at which Node.js ends them by default. Node's
+ * types lack this property.
+ */
 export function allowHalfClose(server: Server): void {
   Object.assign(server, { httpAllowHalfOpen: true })
 }
 
 /** @param current returns the answer that is sent next */
 export function probeAfterFin(socket: Socket, current: () => ServerResponse | undefined): void {
-  // TLS sockets do not have this yet.
+  // Unlike plain HTTP sockets, TLS sockets do not have this set already.
   socket.allowHalfOpen = true
   socket.once('end', () => {
     if (current() !== undefined) probes.set(socket, probe(socket, current))
@@ -46,6 +50,7 @@ export async function isReceiving(socket: Socket): Promise<boolean> {
 async function probe(socket: Socket, current: () => ServerResponse | undefined): Promise<void> {
   const write = socket.write.bind(socket)
   let sent = 0
+  // The next real write, which begins an answer, skips the bytes that were sent early.
   socket.write = (chunk: string | Uint8Array, ...rest: []) => {
     const unsent = sent === 0 ? chunk : chunk.slice(sent)
     sent = 0

@@ -29,7 +29,10 @@ export interface Address {
   readonly port: number
 }
 
-/** The workers of `node:cluster` get their connections from the primary process. */
+/**
+ * Whether SO_REUSEPORT can spread connections. It cannot in a worker of `node:cluster`, which gets
+ * its connections from the primary process.
+ */
 const HAS_REUSE_PORT = process.platform === 'linux' && cluster.isPrimary
 
 /** More sockets are opened once a connection has waited this long. */
@@ -60,8 +63,9 @@ export class Listener {
   async listen(address: Address): Promise<void> {
     try {
       await this.#app.ready()
-      // For `localhost`, fastify would start a second server for the other address family, with
-      // none of the gateway's limits.
+      // `localhost` is resolved here, and its further addresses get sockets of this server. Fastify
+      // would start a second server for the other address family, with none of the gateway's
+      // limits.
       const [first, ...others] =
         address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
       const own = { host: first?.address ?? address.host, port: address.port }
@@ -128,7 +132,8 @@ export class Listener {
       }
     )
     this.#others.push(other)
-    // The server's errors are logged, which a missing address family does not deserve.
+    // Errors go to the main server, which logs them. The exception is a failure to listen at a
+    // further address of `localhost`, whose address family may simply be missing.
     other.on('error', (error) => {
       if (other.listening || options.reusePort) server.emit('error', error)
     })

@@ -32,6 +32,10 @@ function trackResponses(connection: Connection, socket: Socket): Set<ServerRespo
   return responses
 }
 
+/**
+ * Makes the server pass each request to `serve` once the earlier answers on its connection have
+ * been sent. A waiting request is charged to the connection's memory.
+ */
 export function serveInOrder(
   app: FastifyInstance,
   connections: Connections,
@@ -75,7 +79,7 @@ export function serveInOrder(
     connections.hold(connection, bytes)
     response.once('socket', () => {
       connections.hold(connection, -bytes)
-      // Node.js is still in the middle of handing the socket over.
+      // The request begins a tick later, because Node.js is still handing the socket over.
       process.nextTick(begin, connection, request, response)
     })
   })

@@ -42,7 +42,8 @@ export function createServer(
     ...(certificate === undefined
       ? { http }
       : { https: { ...http, ...certificate, handshakeTimeout: headersMs } }),
-    // Fastify reads the hops of X-Forwarded-For, and no other header with an address.
+    // Fastify asks this about each hop of X-Forwarded-For. It reads no other header with an
+    // address.
     trustProxy: (hop = '') => isProxy(addressIn(hop)),
     routerOptions: { maxParamLength: headerBytes },
     frameworkErrors: (error, _request, reply: FastifyReply) => {

@@ -27,8 +27,8 @@ export interface Stranger {
 
 interface Account {
   /**
-   * Counted in polls, so that a pause of this process is not held against a client whose token
-   * arrived meanwhile.
+   * How long the connection has been without a token. It is counted in polls, so that a pause of
+   * this process is not held against a client whose token arrived meanwhile.
    */
   waitedMs: number
   /** Total bytes that the connection may send without using the reserve. */
@@ -99,7 +99,8 @@ export class Strangers<Connection extends Stranger> {
     const { strangerMs, strangerPollMs, requestMs } = GATEWAY_LIMITS
     for (const [connection, account] of this.#accounts) {
       const { tcp, isDraining, requests, dismiss } = connection
-      // The console needs no token, and takes a while on a slow link.
+      // A connection that is receiving an answer gets more time. The console's files need no token,
+      // and take a while on a slow link.
       const isDownloading = requests > 0 && !isDraining
       account.waitedMs += strangerPollMs
       if (account.waitedMs < (isDownloading ? requestMs : strangerMs)) this.#measure(connection)

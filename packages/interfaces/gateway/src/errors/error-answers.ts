@@ -33,14 +33,14 @@ export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): 
   }
 }
 
-/** For an error that ends requests in flight, which may still take effect. */
+/** Adds `outcome: 'unknown'` to an error that ends requests which may still take effect. */
 export function withUnknownOutcome(answer: ErrorAnswer): ErrorAnswer {
   return { ...answer, body: { error: { ...answer.body.error, outcome: 'unknown' } } }
 }
 
 /**
- * The code that decides the status and labels the metrics. A method can throw any code, including
- * one of Halley's.
+ * The code that decides the status and labels the metrics. For an error that a method has thrown it
+ * is METHOD_THREW, because a method can throw any code, including one of Halley's.
  */
 export function kindOf({ code, method }: ErrorDetails & { readonly code: string }): string {
   return method === undefined || code === 'METHOD_UNKNOWN' || code === 'ARGUMENTS_INVALID'

@@ -159,8 +159,8 @@ export const STATUSES = {
   CHAIN_TIMEOUT: 504,
   NO_REPLY: 504,
   TIMEOUT: 504,
-  // The storage of this object, of its owner, or of the whole node, is full until something is
-  // deleted.
+  // The storage of this object, of the account that pays for it, or of the whole node, is full
+  // until something is deleted.
   STORAGE_EXCEEDED: 507,
   ROWS_FULL: 507
 } satisfies Record<

@@ -51,8 +51,8 @@ export async function answerPage(
       ? fileAnswer(site, found, headers)
       : json(options.given ?? options.assumed)
   if (found !== undefined) return fileAnswer(site, found, headers)
-  // Relative links of a folder's page need the slash. The address is relative too, so it holds
-  // behind a proxy, and names no other site.
+  // `/docs` is redirected to `/docs/`, because the relative links in its index.html need the slash.
+  // The Location is relative too, so it works behind a proxy, and cannot name another site.
   if (page.find(`${path}/index.html`) !== undefined)
     return {
       status: 308,
@@ -159,8 +159,8 @@ function encodingFor({ 'accept-encoding': accepted = '' }: IncomingHttpHeaders):
 }
 
 /**
- * The first and the last byte. A request for several ranges gets the whole file, as the standard
- * allows.
+ * The first and the last byte that a Range header asks for, or undefined for the whole file. A
+ * request for several ranges gets the whole file, as the standard allows.
  */
 function rangeOf(
   header: string | undefined,
@@ -173,7 +173,10 @@ function rangeOf(
     : [Number(from), Math.min(length - 1, Number(to || length))]
 }
 
-/** Without its first slash. Undefined if it is no path, or too long for a file. */
+/**
+ * The percent-decoded path, without its first slash. Undefined if it is no path, or too long for a
+ * file.
+ */
 function decoded(path: string): string | undefined {
   try {
     return path.startsWith('/') && path.length <= 8_192

@@ -9,6 +9,7 @@ import {
 import { isPlainObject } from '@halley/model'
 import type { Releases } from 'halley'
 
+/** A file of the page, with the headers to send with it. */
 export interface Resource {
   readonly file: PageFile
   /** Names are in lower case. */
@@ -66,7 +67,9 @@ export class Page {
     return file && { file, headers }
   }
 
-  /** A proxy may have removed the base from the path. */
+  /**
+   * Looks for the file also below the base, because a proxy may have removed that from the path.
+   */
   #file(path: string): PageFile | undefined {
     return this.#files.get(path) ?? this.#files.get(this.base + path)
   }

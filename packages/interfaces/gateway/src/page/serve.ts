@@ -25,8 +25,9 @@ export interface PageParts {
 
 export function servePage(app: FastifyInstance, parts: PageParts): void {
   const { connections, options, port, answered, onFault } = parts
-  // The responses in flight, with the memory that each sends from. It is free while they share it
-  // with the cache, and charged once only they keep it.
+  // The large responses in flight, each with the buffer that it sends from. A response is not
+  // charged while the cache holds the same buffer. When the cache evicts that buffer, it is charged
+  // to each connection that is still sending it.
   const sending = new Map<ServerResponse, ArrayBufferLike>()
   const site = new Site(parts.releases, ({ buffer, byteOffset, length }) => {
     for (const [response, source] of sending)
@@ -51,7 +52,8 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
       return plain(503, `The page is not available at the moment (${why}).`, { 'retry-after': '1' })
     }
   }
-  // A hook, so that no router decodes the path, and no body is read.
+  // The answer is given in a hook instead of a route, so that no router decodes the path, and no
+  // body is read.
   app.addHook('onRequest', async (request, reply) => {
     const { status, headers, content } = await answer(request)
     if (
@@ -83,7 +85,7 @@ export function parsePageOptions(text: string, tokens: Tokens | undefined): stri
     throw new Error(
       'it has to be JSON such as {"nodes": ["https://a.example.org:7070"], "token": "…"}'
     )
-  // A token under a misspelt name is just as public.
+  // Every string in the file is checked, because a token under a misspelt name is just as public.
   for (const [, token = ''] of JSON.stringify(options).matchAll(/"((?:[^"\\]|\\.)*)"/g)) {
     const right = tokens?.(token)?.right
     if (right !== undefined && right !== 'call' && right !== 'owned')

@@ -34,7 +34,9 @@ export class Site {
    * they are first read.
    */
   #pages: { readonly current: Page | undefined; readonly others: readonly string[] } | undefined
+  /** Whether the last read of the list of releases has failed. */
   #hasFailed = false
+  /** The read of that list in flight, and the one that follows it (see `#refresh`). */
   #reading: Promise<void> | undefined
   #nextReading: Promise<void> | undefined
   readonly #byHash = new LRUCache<string, Page>({
@@ -78,8 +80,9 @@ export class Site {
     const reading = this.#refresh()
     if (this.#pages === undefined) await reading
     else {
-      // A read that is merely slow, as after a pause, is awaited: it may bring a deploy that was
-      // acknowledged long ago.
+      // As long as no read has failed, the request waits for the read in flight, however slow it
+      // is. After a pause of this node, that read may bring a deploy that was acknowledged long
+      // ago.
       if (!this.#hasFailed) await this.#reading?.catch(() => {})
       const patience = this.#hasFailed ? [setTimeout(RETRY_MS, undefined, { ref: false })] : []
       // A failed read does not fail this request. Health and metrics report the lost majority.
@@ -88,7 +91,10 @@ export class Site {
     return this.known
   }
 
-  /** A tab that was opened before a deploy still asks for the files of its own release. */
+  /**
+   * Finds a file in the pages of other releases. A tab that was opened before a deploy still asks
+   * for the files of its own release.
+   */
   async findInOtherPages(path: string, host: string | undefined): Promise<Resource | undefined> {
     for (const hash of this.#pages?.others ?? []) {
       try {

@@ -7,6 +7,7 @@ import { checkProperties, invalid, parseStrictJson, readProperties } from './rea
 
 type Properties = Record<string, unknown>
 
+/** A large value in a body: its property path, and where its text starts and ends. */
 interface Part {
   readonly path: readonly (string | number)[]
   readonly start: number
@@ -36,6 +37,7 @@ function readAround(
 
 // ── imports ──
 
+/** A part of an import that is valid JSON, and stays text until `parsed` is called. */
 class Unparsed {
   readonly text: string
 
@@ -69,12 +71,14 @@ export function parsed(content: unknown): unknown {
 const PIECE_CHARACTERS = 100_000
 
 /**
- * The longest line, of 1 MiB, with each character written as an escape, and the rest of its piece.
+ * The largest piece: a line of 1 MiB with each character written as an escape, after a full piece
+ * of other lines.
  */
 const MAX_PIECE_CHARACTERS = 6 * 1024 * 1024 + PIECE_CHARACTERS
 
 /**
- * The properties of a body with lists of lines. A long list becomes an iterator, which parses it.
+ * The properties of a body with lists of torrents. A list is an array of strings, or one string
+ * with a torrent on each line. A long list becomes an iterator, which parses it piece by piece.
  */
 export function readListsBody(call: Call, wanted: string): Properties {
   const text = call.body?.type === 'json' ? call.body.text : ''

@@ -362,7 +362,7 @@ function payloadOption({ payload }: Record<string, string>): { payload?: Value }
   return payload === undefined ? {} : { payload: parseValue(payload, 'the payload') }
 }
 
-/** The code and the owner that the object must have. */
+/** The code (`pin`) and the creator's public key (`ownedBy`) that the object must have. */
 function demandOptions(
   call: Call,
   { ownedBy }: Record<string, string>
@@ -376,8 +376,9 @@ export function readInspect(call: Call): InspectOptions {
 }
 
 /**
- * The header of the owner counts only with `owned`, because a program may send its classes' header
- * with every request.
+ * The options by which a client acts as the object's creator, which the API calls its owner. The
+ * header `Halley-Owner` counts only with the parameter `owned`, because a program may send that
+ * header with every request, for its classes.
  */
 function claimOptions(
   call: Call,
@@ -432,8 +433,8 @@ export function invalid(message: string): ModelError {
 }
 
 /**
- * The proof in the header `Halley-Owner`, that the client holds the key of a class's owner. The
- * node verifies it, if the request needs one.
+ * The proof in the header `Halley-Owner`, that the client holds the key of the creator (in the API,
+ * the owner) of a class or an object. The node verifies it, if the request needs one.
  */
 export function readOwner({ headers }: Call): { readonly ownerProof?: string } {
   const proof = headers['halley-owner']

@@ -6,8 +6,9 @@ import type { Call, Route } from '../call.ts'
 import { invalid, readQuery } from './read-request.ts'
 
 /**
- * Probes, metrics and the console are outside `/v1`, and their callers add parameters of their own.
- * So do those of a class.
+ * Wraps the routes below `/v1` with the check. Probes, metrics and the console are outside `/v1`,
+ * and are not checked, because their callers add parameters of their own. For the same reason,
+ * requests to a class that answers HTTP are not checked either.
  */
 export function refusingUnknownNames(routes: readonly Route[]): Route[] {
   // A client may send the same headers with all its requests, so those of every route are allowed.

@@ -41,7 +41,10 @@ const PERCENT = {
   percent: 'the share of the instances that get this version, 1 to 100. Default: 100'
 }
 
-/** A change of a class needs an operator's token, and the proof of its owner if it has one. */
+/**
+ * A change of a class needs an operator's token, and the proof of its creator (in the API, its
+ * owner) if that is a key.
+ */
 const OWNERS_CHANGE = { right: 'operate', path: PATH, headers: OWNER_HEADER } as const
 
 const DEPLOY: RouteDescription = {

@@ -19,7 +19,7 @@ export interface RouteDescription extends Omit<Need, 'className'> {
    * at once.
    */
   readonly isOrdered?: true
-  /** The method of the instance that the route calls, if its path does not name that. */
+  /** The method that the route calls on an instance, if the path does not name the method. */
   readonly calls?: string
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true

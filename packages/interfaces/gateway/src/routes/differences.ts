@@ -24,7 +24,7 @@ const BUDGET_CHARACTERS = 8_000_000
 const VALUE_CHARACTERS = 32
 
 /**
- * The operations that turn one JSON value into another, with the order of properties. They are
+ * The operations that turn `before` into `after`, including the order of its properties. They are
  * never much longer than the new value.
  */
 export function differences(before: unknown, after: unknown, path = ''): Operation[] {
@@ -33,6 +33,7 @@ export function differences(before: unknown, after: unknown, path = ''): Operati
   return budget.left < 0 ? [{ op: 'replace', path, value: after }] : patch
 }
 
+/** The operations for one value: those inside it, or one `replace` if that is shorter. */
 function inValue(before: unknown, after: unknown, path: string, budget: Budget): Operation[] {
   if (budget.left < 0) return []
   const text = textOf(after, budget)

@@ -24,8 +24,9 @@ const USUAL_HEADERS = ['halley-types', 'idempotency-key', 'halley-elapsed', UPDA
 export const SET_QUERY = 'set=true'
 
 /**
- * Returns a test for requests that have one of these queries, and no other header of the route. So
- * a header that is added to the route's description takes the general path.
+ * Returns a test of whether a request has one of these queries, and of the route's headers only
+ * those in USUAL_HEADERS. So a request with a header that is later added to the route's description
+ * takes the general path.
  */
 export function usualFormOf(
   about: RouteDescription,

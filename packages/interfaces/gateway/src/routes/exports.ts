@@ -70,8 +70,8 @@ const EXPORT: RouteDescription = {
 }
 
 /**
- * The limit on objects in one import request. It is fewer than a node that has just started admits
- * at a time.
+ * The limit on objects in one import request. A node that has just started admits more requests
+ * than this at a time.
  */
 const BATCH_OBJECTS = 128
 
@@ -205,8 +205,8 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
 }
 
 /**
- * The cursor of a page of ordered objects: `ordered.SILENT.CURSOR`. It carries the nodes that were
- * silent on the earlier pages, because each page reports all of them.
+ * The cursor of a page of ordered objects: `ordered.SILENT.CURSOR`. It carries the nodes that did
+ * not answer (`silent`) on the earlier pages, because each page reports all of them.
  */
 const ORDERED_CURSOR = /^ordered\.([\w~]*)\.([\w-]*)$/
 
@@ -215,8 +215,9 @@ function orderedCursor(silent: readonly string[], cursor = ''): string {
 }
 
 /**
- * A page of one key, or of the whole export. That has the always-writable objects first, and their
- * last page leads on with an `orderedCursor`.
+ * A page of the export of one key, or of all objects. The whole export has the always-writable
+ * objects first. The `next` of their last page is an `orderedCursor`, which begins the ordered
+ * ones.
  */
 async function exportPage(
   node: HalleyNode,
@@ -351,7 +352,7 @@ function readVersion(version: unknown): ExportedVersion {
   return withEncodedValue({ ...others, value: parsed(value) }, 'the value')
 }
 
-/** The bytes take the way of any value's JSON, so that they pass the same checks. */
+/** Converts a value that was given as CBOR to JSON, so that it passes the same checks as others. */
 function jsonIn(cbor: unknown): unknown {
   const bytes = typeof cbor === 'string' ? Buffer.from(cbor, 'base64') : undefined
   const json = bytes && encodedToJson(withinSize(bytes, 'the value', PLAIN_VALUE_BYTES), true)

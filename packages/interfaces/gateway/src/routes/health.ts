@@ -28,7 +28,7 @@ const HELLO: RouteDescription = {
   answer: {
     audience:
       'the claim `aud` for the proofs of [users](../build/client.md#users); absent while the cluster has no id',
-    // The command of the previous release sends no JWT without it.
+    // An older `halley` command sends a JWT only if the answer has this property.
     readsJwt: 'always `true`'
   }
 }

@@ -1,7 +1,7 @@
 // Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object":
-// ["Set", [1, 2]]}, or plain text, objects and arrays. Other programs, and the clients in some
-// stored pages, expect plain JSON. So a client gets them only if it asks: with a header, or for a
-// whole WebSocket with a subprotocol.
+// ["Set", [1, 2]]}, or plain text, objects and arrays. Other programs, and old clients that are
+// bundled in published pages, expect plain JSON. So a client gets the typed forms only if it asks:
+// with a header, or for a whole WebSocket with a subprotocol.
 import {
   DECODER,
   decodeResult,
@@ -38,7 +38,10 @@ export function jsonWriterFor(call: Call): JsonWriter {
 const writeTyped: JsonWriter = (value) => (value instanceof JsonText ? value : toJson(value))
 const writePlain: JsonWriter = (value) => (value instanceof JsonText ? value : toPlainJson(value))
 
-/** The JSON of a version's or a row's value, which is not decoded if it is lazy. */
+/**
+ * The JSON of a version's or a row's value. A value that is still encoded is converted without
+ * being decoded.
+ */
 export function jsonOfValueIn(holder: WithValue, withTypes: boolean): unknown {
   const bytes = unreadBytesOf(holder)
   const text = bytes && jsonTextOf(bytes, withTypes)
@@ -82,7 +85,7 @@ export function takesTypes({ headers }: Call): boolean {
   return headers['halley-types'] === 'true'
 }
 
-/** Whether the request that opens a WebSocket asks for the forms. */
+/** Whether the request that opens a WebSocket asks for the typed forms. */
 export function offersTypes({ headers }: Call): boolean {
   return (
     headers['sec-websocket-protocol']?.split(',').some((name) => name.trim() === TYPES_PROTOCOL) ===

@@ -1,4 +1,5 @@
-// For the routes that show more to an operator than their own scope allows.
+// Tells whether a client has the right `operate`. Some routes need only a weaker right, but show
+// more to an operator: `/v1/health` and `inspect`.
 import type { Call } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 

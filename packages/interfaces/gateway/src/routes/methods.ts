@@ -232,8 +232,8 @@ async function* resultsOf(
 
 function tagOfResult({ value, isProvisional }: Record<'value' | 'isProvisional', unknown>): string {
   const hash = value instanceof SharedResult ? value.hash : sha256(stringify(value))
-  // A client that reconnects with the tag of a provisional result must get the complete one, even
-  // if its value is the same.
+  // A provisional result, which may miss instances, has a different tag. A client that reconnects
+  // with that tag must get the complete result, even if its value is the same.
   return (isProvisional ? sha256(hash) : hash).slice(0, 24)
 }
 
@@ -255,9 +255,9 @@ export function readCall(call: Call, query: Record<string, string>): CallOptions
   if (wait !== undefined) options.wait = wait
   if (wait !== undefined && call.onWaiting) options.onWaiting = call.onWaiting
   if (!call.isVisitor()) return Object.assign(options, requestIdOptions(call))
-  // Ids are scoped by token and user, so anonymous visitors share a scope: one who guessed
-  // another's id would get that answer. The address cannot be part of the scope, because a retry
-  // may come from a new one.
+  // An anonymous visitor's idempotency key has to be unguessable. Keys are scoped by token and
+  // user, so anonymous visitors share a scope, and one who guessed another's key would get that
+  // answer. The address cannot be part of the scope, because a retry may come from a new one.
   const { idempotencyKey, proof, jwt } = options
   const isAnonymous = proof === undefined && jwt === undefined
   if (isAnonymous && idempotencyKey !== undefined && !UNGUESSABLE.test(idempotencyKey))
@@ -302,7 +302,8 @@ export function argumentsOf(
 export function shown<T>(error: T, call: Call): T | HalleyError {
   if (!(error instanceof HalleyError) || !call.isVisitor()) return error
   const { stack, file: _file, line, column: _column, ...details } = error.details
-  // The sandbox ends its messages with the position. The message of a method is the author's own.
+  // The sandbox ends its messages with a position in the source, which is cut off here. The message
+  // of an error that a method has thrown is the author's own, and stays as it is.
   const hasPosition = details.method === undefined && (stack ?? line) !== undefined
   const message = hasPosition
     ? error.message.replace(/, (?:at|near) (?!most |least ).*$/s, '')

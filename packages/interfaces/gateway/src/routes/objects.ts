@@ -229,8 +229,8 @@ const GET: RouteDescription = {
   does: 'Gets an object. The response is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: for such an object it only reports that it exists, and its context.',
   right: 'read',
   isFast: true,
-  // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where
-  // the length is unknown.
+  // The route handles HEAD itself, because HEAD must not run `onGet`. Besides, fastify's own HEAD
+  // route would send `Content-Length: 0` where the length is unknown.
   handlesHead: true,
   query: {
     payload: PAYLOAD,
@@ -467,8 +467,9 @@ async function get(
 }
 
 /**
- * A false If-Match must keep `onGet` from running (RFC 9110, section 13.1.1), so it is checked by a
- * peek.
+ * Gets the object for a request with options. For HEAD or If-Match, it first reads the object
+ * without running `onGet` (peek.ts), because a false If-Match must keep `onGet` from running
+ * (RFC 9110, section 13.1.1).
  */
 async function read(
   store: ObjectStore,
@@ -496,14 +497,14 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   const found = await store.inspect(key, options)
   const inspection =
     options.ownerProof !== undefined || mayOperate(call) ? found : withoutSecrets(found)
-  // The sends of a deleted object are still delivered.
+  // An object without versions is still shown if it has sends, because those outlast a deletion.
   if (inspection.versions.length === 0 && !inspection.outbox?.size) throw new ObjectNotFound(key)
   return { status: 200, headers: versionHeaders(inspection), body: inspectBody(inspection) }
 }
 
 /**
- * Failures, timers and sends may show a state that `onGet` hides. This node may see them, but not
- * each of its clients.
+ * Removes the messages of failures, the names of timers and the sends, which may reveal a state
+ * that `onGet` hides. Only an operator or the object's creator is shown them.
  */
 function withoutSecrets(inspection: Inspection): Inspection {
   const hidden = inspection.versions

@@ -45,7 +45,8 @@ export async function peek(
   if (pin !== undefined && hashes.some((hash) => hash !== pin))
     throw new HalleyError('PIN_MISMATCH', `the object does not have the code ${pin}`, { pin })
   const [hash] = hashes
-  // If the versions have different code, a pin could select a rival.
+  // The value is shown only if all versions have the same code, without an onGet. With different
+  // code, a pin could select a rival: a second object that a stranger has created under the key.
   const isOpen =
     hash !== undefined &&
     new Set(hashes).size === 1 &&

@@ -155,7 +155,8 @@ async function callQuery(classes: Classes, { call, query }: Asked): Promise<obje
   const args = readArguments(call, query)
   try {
     const given = resultsAsJson(call, callerOptions(call, query))
-    // Halley's clients call by WebSocket, and give their programs only the value.
+    // Halley's clients call by WebSocket, and give their programs only the value, without the
+    // `isProvisional` beside it. `withValueOnly` tells the node so.
     const options = call.socket === undefined ? given : withValueOnly(given)
     const { value, ...rest } = await classes.callQuery(name, called, args, options)
     return { value: jsonWriterFor(call)(value), ...rest }
@@ -198,8 +199,8 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
 }
 
 /**
- * Only the fields of the key have declared types. For the others, the filter itself takes ISO text
- * for a date.
+ * Turns ISO text into dates for the fields that are declared as dates. Only the fields of the
+ * index's key have declared types. For other fields, the filter itself accepts ISO text as a date.
  */
 function filterWithDates(filter: unknown, types: NonNullable<IndexDefinition['types']>): unknown {
   if (!isPlainObject(filter)) return filter

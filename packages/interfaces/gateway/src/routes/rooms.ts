@@ -93,7 +93,8 @@ function join(classes: Classes, call: Call): Promise<Answer> {
     ...(call.isVisitor() && { isVisitor: true }),
     args: argumentsOf(args, query),
     presence: boxedFromJson(presence),
-    // All peers see the ids of the session's connections, and must not learn its secret from them.
+    // The session's secret is hashed. All peers in the room see the ids of the session's
+    // connections, and must not learn the secret from them.
     replaces: session && createHash('sha256').update(session).digest('base64url'),
     waits: waits === true,
     meter: call.meter,

@@ -30,7 +30,10 @@ const FINDABLE_RESULTS = 16_384
 
 export class SharedResult extends JsonText {
   #hash: string | undefined
-  /** By the earlier result. Watchers that have skipped states have different ones. */
+  /**
+   * Cache of the patches, by the earlier result that each applies to. There may be several, because
+   * slow watchers skip states.
+   */
   #patches: WeakMap<SharedResult, JsonText | undefined> | undefined
 
   /** SHA-256 of the JSON. */

@@ -21,7 +21,8 @@ export function siblingFields(
 }
 
 /**
- * A conflict may show a single sibling. Its tag must still differ from that of a single version.
+ * The ETag of a get's result (../parsing/tags.ts). A conflict may show a single sibling, and then
+ * counts as two, because its tag must differ from that of a single version.
  */
 export function tagOfRead({ found, context, siblings }: GetResult): string {
   if (!found) return tagOf(context, 0)

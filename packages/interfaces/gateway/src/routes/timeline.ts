@@ -1,6 +1,6 @@
-// Turns the journal of a run into its timeline. The journal has an entry for each input, and a step
-// begins in one entry and ends in another. The timeline has one item for each step, with its
-// duration and the beginning of its outcome, which is what a person wants to read.
+// Turns the journal of a workflow's run into its timeline. The journal has an entry for each input,
+// and a step begins in one entry and ends in another. The timeline has one item for each step, with
+// its duration and the beginning of its outcome, which is what a person wants to read.
 import { defined } from '@halley/basics'
 import { type ResponseHead, toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
@@ -65,6 +65,7 @@ export class Timeline {
     return { items: kept, omitted: this.#items.length - kept.length }
   }
 
+  /** Adds the outcome of a step to its item, and ends the step unless more outcomes follow. */
   #takeOutcome({ step = 0, at, value, body, error, more, isRetried }: JournalEntry): void {
     const item = this.#pending.get(step)
     if (item === undefined) return
@@ -77,7 +78,8 @@ export class Timeline {
     const isRefused = item.kind === 'fetch' && /^[45]/.test(item.detail ?? '')
     const hasFailed = isRetried || error !== undefined || isRefused
     if (isRetried || !more) this.#end(step, at, () => (hasFailed ? 'failed' : 'done'))
-    // An operator has discarded the outcome. The attempt keeps its line, and the step gets another.
+    // `isRetried`: an operator has discarded the outcome, so the step runs again. The failed
+    // attempt keeps its item, and the new attempt gets another.
     if (isRetried) this.#begin({ step, kind: item.kind, name: item.name }, at)
   }
 
