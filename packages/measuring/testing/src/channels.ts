@@ -1,5 +1,7 @@
-// The streams between the swarms of a test network. They behave like those of real nodes: bytes
-// wait while a link is cut or a node is paused, and a long silence ends the stream.
+// Simulates the byte streams (channels) over which the peers of a swarm (`node.topics.join`) talk
+// in a test network. network.ts gives each node its `Channels`. The streams behave like those of
+// real nodes: bytes wait while a link is cut or a node is paused, and a long silence ends the
+// stream.
 
 import type { Channel, ChannelListener, Channels } from '@halley/network'
 import type { Simulation } from '@halley/simulator'
@@ -16,7 +18,9 @@ interface Lane {
   readonly to: string
   /** What is in flight, in order. */
   readonly events: { readonly at: number; readonly arrive: () => void }[]
+  /** Ends the stream at its reader, after a long silence. */
   readonly cut: () => void
+  /** Since when nothing could be delivered. Undefined while the link works. */
   silentSince: number | undefined
 }
 
@@ -53,6 +57,7 @@ export class TestChannels {
     }
   }
 
+  /** Whether bytes from `from` can reach `to` now. */
   #connects(from: string, to: string): boolean {
     const simulation = this.#simulation
     // The bytes of a node that has crashed still arrive, and so does the reset.
@@ -84,7 +89,10 @@ export class TestChannels {
     }
   }
 
-  /** Time passes while bytes are in flight, so a test can simply await a read. */
+  /**
+   * Schedules a delivery. Its wait makes time pass while bytes are in flight, so a test can simply
+   * await a read.
+   */
   #plan(at: number): void {
     if (this.#planned.has(at)) return
     this.#planned.add(at)
@@ -109,6 +117,7 @@ export class TestChannels {
     while (lane.events[0] !== undefined && lane.events[0].at <= now) lane.events.shift()?.arrive()
   }
 
+  /** Checks all lanes at intervals, to deliver what has waited and to end silent streams. */
   async #watch(): Promise<void> {
     this.#isWatching = true
     while (this.#lanes.size > 0) {
@@ -119,12 +128,13 @@ export class TestChannels {
   }
 }
 
+/** One end of a channel. `#join` sets `transmit`, and the reader sets `receive` and `end`. */
 class End implements Channel {
   readonly peer: string
   readonly isDirect = true
   /** Here the reset of a crash always arrives. */
   readonly isSilent = false
-  /** Sends bytes, or else the end. */
+  /** Sends bytes to the other end. Without any, it sends the end of the stream. */
   transmit = (_bytes?: Uint8Array): void => {}
   receive = (_bytes: Uint8Array): void => {}
   end = (): void => {}

@@ -19,7 +19,7 @@ import type { Time } from './time.ts'
 /** The rules of a private or an open network, which are the same for all its nodes. */
 type Trust = Required<PeerRules> & { readonly isPrivate: boolean }
 
-/** What a node of the test network and its classes are both made from. */
+/** The simulation and the settings that all parts of one test node share. */
 export interface SimulatedNode {
   readonly id: string
   readonly simulation: Simulation

@@ -254,6 +254,7 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   const trust = { isPrivate: !open, limitsCopies: open, isOpenNetwork: open, exporters, queriers }
   const addressOf = (id: string): string => simulation.machine(id).address
   const drops = createPrng(`${seed} caches`)
+  // Decides at random whether a handler finds `comet.cached` emptied (the option `cacheLoss`).
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
   // `Time` advances the simulation while the test awaits something, and stops it while this
   // function runs handlers in the real sandbox. `later` are further events of the same object,
@@ -342,8 +343,8 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   )
   const lots = createPrng(`${seed} swarms`)
   const logs = new Map<string, Logs>()
-  // The simulation runs only the cores, and calls the hooks above for the rest. That is in these
-  // parts, which `make` adds: each node's API and its classes.
+  // The simulation runs only each node's cores, and calls the hooks above for everything else. The
+  // hooks find the node's API and its classes in this map, which `make` fills.
   const nodeParts = new Map<string, ReturnType<typeof testNode>>()
   const nodes: TestNode[] = []
   const announceFrom = (id: string, revision: number): void => {
@@ -392,6 +393,7 @@ export async function assembleNetwork(options: TestNetworkOptions) {
       [defaultHandlers, ...ownHandlers.values()].map(({ sandbox }) => sandbox.close())
     )
   }
+  // `replicas` and `logs`, for one kind of object. `inSpace` marks a key as ordered, or leaves it.
   const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({
     replicas: <State>(key: string) => replicasOf(simulation, inSpace(key)) as TestReplica<State>[],
     logs: (key) =>
@@ -456,8 +458,8 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
 }
 
 /**
- * With a wrong option, a test could pass without the faults or restrictions that its author has
- * asked for.
+ * Throws for an unknown or invalid option. Otherwise a test could pass without the faults or
+ * restrictions that its author has asked for.
  */
 function checkOptions(options: TestNetworkOptions): void {
   const { placement = 'xor', webhooks = {}, servers = {} } = options

@@ -116,6 +116,7 @@ export interface TestNodeParts {
   readonly running: TestProcess
 }
 
+/** Builds one node's API on the simulation. network.ts calls this for each node. */
 export function testNode(init: TestNodeInit): TestNodeParts {
   const { id, simulation, time, quorum, limits, logs } = init
   /** When the node's last pause ends. */
@@ -133,7 +134,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     return answer
   }
 
-  // Signs the request if it has a user: `signer`, or the one that the placeholder UNSIGNED names.
+  // Signs the request if it has a user: `signer`, or the user that the placeholder UNSIGNED names.
   const prove = (request: ClientRequest, caller: Caller, signer: string | undefined): Caller => {
     const user = caller.proof?.startsWith(UNSIGNED) ? caller.proof.slice(UNSIGNED.length) : signer
     if (user === undefined) return caller
@@ -147,6 +148,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     return { ...caller, proof: sign(request, signing) }
   }
 
+  // The link between a `Client` and the simulated cores: `request` sends one request, and `next`
+  // waits for the next state of a watch. With a `user`, both are signed.
   const askedBy = (user: string | undefined, wait: Wait): Asked => ({
     now,
     request: async (request, caller, waitMs, _name, _signal, onWaiting) => {
@@ -167,8 +170,9 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       for (;;) {
         const signedAt = now()
         const proven = prove(request, caller, user)
-        // If an object's read is being watched, the node keeps following it in the background, even
-        // while the test does not wait for the next result.
+        // If the watcher is another object (`caller.object`) and this client works in the
+        // background, the wait does not make time pass. The node keeps following that read even
+        // while the test does not wait for a result.
         const { woken, wake } = time.untilWoken(caller.object !== undefined && wait !== 'wait')
         const watch = simulation.watch(id, request, proven, seen, wake)
         if (signal?.aborted) wake()
@@ -190,6 +194,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
   const clientOf = (inSpace: (key: Key) => Key, user?: string, wait: Wait = 'wait'): Client =>
     new Client(askedBy(user, wait), id, quorum, running.counters, limits, inSpace)
 
+  // Asks the node's cores a question as an operator, and waits for their report.
   const report = async (wait: Wait, question: Parameters<Simulation['question']>[1]) => {
     const asked = simulation.question(id, question)
     await answered(wait, () => asked.report !== undefined || asked.broken)
@@ -342,6 +347,9 @@ const UNSIGNED = 'to be signed by '
  */
 type Wait = 'wait' | 'waitInBackground'
 
+/**
+ * Stands in for verifying the caller of a query function: it takes the user that `as` has named.
+ */
 const proveQuery: NonNullable<ClassParts['queries']>['prove'] = (_, caller) => {
   const { proof, login } = caller
   if (proof?.startsWith(UNSIGNED) === false)

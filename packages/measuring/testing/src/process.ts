@@ -1,6 +1,6 @@
-// The members of a test node that describe its process and its machine: status, health, peers and
-// the ring. They run a real node's code on the simulated cores and clocks, and begin again with
-// each restart.
+// The methods of a test node (node.ts) that describe its process and its machine: status, health,
+// peers and the ring. They run a real node's code on the simulated cores and clocks. Their state,
+// such as the counters, is reset with each restart.
 import { mayExport } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import { HalleyError, type HalleyNode } from 'halley'
@@ -24,8 +24,8 @@ export interface ProcessInit extends SimulatedNode {
 }
 
 /**
- * The counters outside the cores that a simulation keeps. The status omits the others, rather than
- * showing a false 0.
+ * Of the counters outside the cores, a simulation keeps only these, which the `Client` counts. The
+ * status omits the others, rather than showing a false 0.
  */
 const OF_CLIENT = /^(puts|gets|watches|deletes|inspections|methodCalls|failedMethodCalls|failures)$/
 
@@ -101,6 +101,7 @@ export class TestProcess {
     return cores
   }
 
+  /** The state that lasts until the node restarts. A machine's `life` counts its starts. */
   #life() {
     const { life } = this.#init.simulation.machine(this.#init.id)
     if (this.#current?.life !== life) this.#current = { life, counters: new Counters() }
@@ -108,7 +109,8 @@ export class TestProcess {
   }
 
   /**
-   * The periodic health checks begin with the first use, because their messages would slow down
+   * The operator's methods of the running process, built when they are first needed. So the
+   * periodic health checks begin only with the first use, because their messages would slow down
    * every test.
    */
   #operated(): Operating {

@@ -63,7 +63,7 @@ export class Time {
 
   /**
    * Runs asynchronous work of the simulation while time is stopped. Time continues once the task
-   * waits for more than resolved promises.
+   * has ended, or waits for something other than a resolved promise.
    */
   interrupt(task: () => void): void {
     this.#tasks.push(task)
@@ -90,8 +90,8 @@ export class Time {
   }
 
   /**
-   * A wait that ends when `wake` is called. The others are polled after each event of the
-   * simulation, which is too slow for thousands.
+   * A wait that ends when `wake` is called. It suits watches: the `isOver` of other waits is polled
+   * after each event of the simulation, which is too slow for thousands of them.
    */
   untilWoken(isBackground = false): { readonly woken: Promise<void>; readonly wake: () => void } {
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -145,6 +145,7 @@ export class Time {
     this.#asleep.clear()
   }
 
+  /** The loop in the diagram above. It runs until only waits in the background are left. */
   async #advanceTime(simulation: Simulation): Promise<void> {
     this.#isAdvancing = true
     for (;;) {

@@ -1,5 +1,6 @@
-// `topics` for a node of the test network. Such a node has a name instead of a peer id, so its key
-// is derived from that name.
+// Builds `node.topics` for a node of the test network (node.ts), with the real code of topics and
+// swarms on simulated time and channels (channels.ts). Such a node has a name instead of a peer id,
+// so its key is derived from that name.
 import { sha256 } from '@halley/model'
 import type { Channels } from '@halley/network'
 import { JoiningTopics } from '@halley/topics'
@@ -68,7 +69,8 @@ export function testTopics(
     find: (topic, options) => during((topics) => topics.find(topic, options))
   }
   /**
-   * A node that restarts has announced nothing. Returns undefined if there is nothing to wait for.
+   * Ends the node's topics when it stops or crashes (`abandon`), so that it has announced nothing
+   * after a restart. Returns undefined if there is nothing to wait for.
    */
   const end = (how: 'stop' | 'abandon'): Promise<void> | undefined => {
     const ended = started?.then((topics) => topics[how]())

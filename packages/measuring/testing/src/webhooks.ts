@@ -71,6 +71,7 @@ export interface TestResponse {
   readonly retryAfter?: number
 }
 
+/** Passes one attempt at a webhook to the test's destination, and converts its response. */
 export async function receive(destination: TestDestination, webhook: Webhook): Promise<Result> {
   const { id, from, method, path, body, contentType } = webhook
   const content = body && contentType ? { contentType, body: parsed(body, contentType) } : {}
@@ -99,6 +100,7 @@ export function serversOf(
   )
 }
 
+/** Passes a workflow's `fetch` to the test's server, and reports the response piece by piece. */
 export async function respond(
   destination: TestServer,
   { id, url, method, headers: given, body, destination: base, path }: Asked[1],

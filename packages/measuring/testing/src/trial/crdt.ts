@@ -1,5 +1,8 @@
-// Gives a trial what a node does for crdt fields (packages/dht/objects/src/events/crdt.ts): it
-// converts and checks their values, and merges them.
+// Handles `crdt` fields in a trial, which runs one event without a node (run-event.ts). Like a node
+// (packages/dht/objects/src/events/crdt.ts), it converts and checks their values, and merges them.
+//
+// The sandbox reports the fields' types, the "declaration", in an action of the type `crdt`. A
+// merge is "exact" if the types alone decide it, so that it needs no onMerge.
 import {
   areSameBytes,
   CRDT_MARK,
@@ -32,7 +35,8 @@ export function declarationOf({ outcome }: Ended): RecordDeclaration | undefined
 }
 
 /**
- * The result as a node would have it, and without what the sandbox tells only the node.
+ * Converts and checks the crdt fields in an event's state, as a node would. It also removes what
+ * the sandbox reports only for the node: the `crdt` actions, and CRDT_MARK among the handlers.
  * @param loaded the declaration that loading the code has given
  */
 export function withCheckedFields(ended: Ended, loaded: RecordDeclaration | undefined): Ended {
@@ -58,6 +62,7 @@ export function withRenamedFields(declaration: RecordDeclaration | undefined, st
   return declaration ? decodeValue(renamedState(encode(state), undefined, declaration)) : state
 }
 
+/** Runs the task. A ModelError becomes the trial's failure. */
 export function orRefused<Result>({ outcome }: Ended, task: () => Result): Result | Ended {
   try {
     return task()
@@ -68,8 +73,8 @@ export function orRefused<Result>({ outcome }: Ended, task: () => Result): Resul
 }
 
 /**
- * The versions in the forms of their types, and their merge, if each has changed `initial` at
- * another node, one after the other.
+ * Merges the `given` states as if each had changed `initial` at a different node, with the last one
+ * as the latest. Also returns those states, converted to the types of their fields.
  * @throws ModelError
  */
 export function mergeFields(
@@ -93,8 +98,8 @@ export function mergeFields(
 }
 
 /**
- * The same without crdt fields, where the state is one value. An onMerge begins with the latest
- * version.
+ * Like `mergeFields`, for a state without crdt fields, which counts as one value. The result is the
+ * last version that has changed it. An onMerge begins with the last version, changed or not.
  */
 export function mergeValues(
   initial: PlainObject,

@@ -1,5 +1,5 @@
 // @halley/testing/trial: runs one event of an object without a node, and lints its code, for
-//   `halley try` and the console.
+// `halley try` and the console.
 
 export type { Warning } from '@halley/aso/lint'
 export type { AnsweredCall } from './network.ts'

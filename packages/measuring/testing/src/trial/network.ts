@@ -1,6 +1,6 @@
 // A stub network for a trial, which runs one event without a node (run-event.ts). It answers a
 // handler's network calls as a single node would. Calls are validated as at a real node
-// (objects/calls.ts). Other keys are empty until the handler puts something there.
+// (dht/objects/src/handlers/calls.ts). Other keys are empty until the handler puts something there.
 import { defined } from '@halley/basics'
 import type { Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
@@ -22,6 +22,7 @@ export interface AnsweredCall {
   readonly result: CallResult
 }
 
+/** The result of a trial. */
 export interface Ended {
   /** If the handler has changed rows: all of the object's rows afterwards. */
   readonly rows?: PlainObject

@@ -42,7 +42,7 @@ export function trialRefusal({
   return failure && refused(failure)
 }
 
-/** @param given the object's rows, by their keys */
+/** Runs one event of an ordered object. @param given the object's rows, by their keys */
 export async function runOrdered(
   sandbox: Sandbox,
   invocation: Invocation,

@@ -143,6 +143,7 @@ export async function runEvent(
           await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true),
           false
         )
+  // The first run loads the module. For a put, it is also the event itself.
   const first = await run({
     ...given,
     event: event === 'put' ? eventOf(event, trial, payload) : eventOf('load', trial, undefined)
