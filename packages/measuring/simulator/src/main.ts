@@ -53,8 +53,8 @@ function show(result: RunResult, trace: boolean): number {
 }
 
 /**
- * Some worlds store values of 100 kB and more, which would make a trace too long for a string, and
- * for its reader.
+ * Shortens long values in a line of the trace. Some worlds store values of 100 kB and more, which
+ * would make a trace too long for a string, and for its reader.
  */
 function abridged(text: string): string {
   return text.replace(/[\w+/]{1000,}/g, (run) => `${run.slice(0, 16)}… (${run.length} characters)`)

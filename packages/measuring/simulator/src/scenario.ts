@@ -185,9 +185,11 @@ export interface Simulation {
   clock(node: NodeId): Millis
   /** The time that most nodes agree on, as far as the node knows. */
   agreedTime(node: NodeId): Millis
-  /** The same for classes, which also corrects less than a minute. */
+  /** Like `agreedTime`, but it also corrects a difference of less than a minute. Classes use it. */
   majorityTime(node: NodeId): Millis
-  /** The same for topics, in which a visiting node needs no majority. */
+  /**
+   * Like `agreedTime`, but a visiting node needs no majority to correct its clock. Topics use it.
+   */
   topicTime(node: NodeId): Millis
   /** The node's network coordinates, once it has measured a round trip. */
   coordinates(node: NodeId): Coordinate | undefined
@@ -315,6 +317,7 @@ export function createSimulation(
       faultAt = world.agenda.now
       cause(...args)
     }
+  // See `Simulation.skip`. `idleMs` has, for each node, the time until its next work is due.
   const skip = (ms: Millis): void => {
     const hosts = names.map((name) => world.host(name))
     if (world.agenda.now - faultAt < SKIP.afterFaultMs || hosts.some(({ isStalled }) => isStalled))

@@ -6,15 +6,16 @@
 //
 // - a put or delete whose context (the versions that its client had seen) covers it;
 // - a delete or a put without a context, or an update that overwrites the state, if it had not
-//   finished when the put began. An attempt that its retry has overtaken counts only if its
-//   coordinator could not find the retry's receipt (once.ts).
+//   finished when the put began. A first attempt that was still in flight when its retry was sent
+//   ("overtaken") counts only if its coordinator could not find the retry's receipt (once.ts).
 //
-// A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node
-// that may end lifetimes. A node that has just started may do so with any clock, in the requests
-// that it coordinates before it has reached another home.
+// A put with a lifetime is also safe if a disk held it until it expired, by a clock that is not far
+// ahead of the others. A wrong clock counts too, if it is that of a coordinator that has just
+// started, and has not yet been able to compare its clock with another home's.
 //
-// On an open network, an outranked rival ends with the object that has outranked it
-// (docs/build/objects/guarding.md). Otherwise a stranger could inherit the key.
+// A rival is a second object that a stranger has created under the same key. On an open network, a
+// rival that has lost (is "outranked") ends when the winning object is deleted or expires
+// (docs/build/objects/guarding.md). Otherwise the stranger could inherit the key.
 //
 // A loss is excused if W (the write quorum) of the nodes that held the write have died or lost
 // their copies. It is also excused if some have, and all other holders were away for longer than
@@ -167,8 +168,8 @@ function safetyOfWrites(
     const known = verdicts.get(name)
     if (known !== undefined) return known
     const tag = tagOf(operation.request) as string
-    // A write only supersedes earlier ones, so the recursion ends. This entry guards against nodes
-    // that break the rule.
+    // A write only supersedes earlier ones, so the recursion ends. If faulty nodes break that rule,
+    // this provisional verdict ends the cycle.
     verdicts.set(name, false)
     const safe =
       tags.isReadable(key, tag) ||
@@ -185,7 +186,8 @@ function safetyOfWrites(
     const { key } = request
     const expiresAt = lifetimeOf(write, tag)
     if (expiresAt === undefined) return false
-    // A version that was superseded within a shared commit has reached no disk.
+    // A version that a later put has superseded in the same quorum write (a "shared commit") has
+    // reached no disk. It counts as held until its put ended.
     const heldUntil = tags.heldUntil(key, tag) ?? endOf(write)
     if (expiresAt <= story.clocks.latestTrusted(Math.min(heldUntil, story.endedAt))) return true
     return (byKey.get(key) ?? [])
@@ -193,7 +195,10 @@ function safetyOfWrites(
       .some((other) => ranOnUncheckedClock(story, plan, other, expiresAt))
   }
 
-  /** An update has the lifetime of its object, which a put of code must have asked for. */
+  /**
+   * When the put's value expires, if at all. An update has the lifetime of its object, which counts
+   * only if a put of code has asked for it.
+   */
   function lifetimeOf({ request }: Operation, tag: string): Millis | undefined {
     if (request.op !== 'put') return undefined
     if (!request.update) return request.expiresAt
@@ -209,6 +214,7 @@ function safetyOfWrites(
     return isAskedFor ? expiresAt : undefined
   }
 
+  /** Whether the request `by` has legitimately replaced `write`, whose version is `dot`. */
   function supersedes(by: Operation, write: Operation, dot: Dot): boolean {
     const { request } = by
     const { key } = write.request

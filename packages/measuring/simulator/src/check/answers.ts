@@ -40,7 +40,8 @@ export const answers: Checker = function* ({ byCall, endedAt }, plan) {
       yield violation(`call ${call} got a failure that only nodes may see`, first.at)
     if (second !== undefined)
       yield violation(`call ${call} was answered ${answers.length} times`, second.at)
-    // A large write may first queue behind those of the other clients.
+    // A large write gets one timeout for each client, because it may first queue behind those of
+    // the other clients.
     const isLarge = request.op === 'put' && (request.value?.length ?? 0) > VALUE_BYTES
     const by = askedAt + allowed * (isLarge ? plan.clients.length : 1) + stalledMs
     if (first === undefined) {
@@ -100,8 +101,8 @@ export const available: Checker = (story, plan) => {
   const early = story.operations.filter(
     ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
   )
-  // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test
-  // object for retries (once.ts).
+  // The ledger is the test object for retries (once.ts). It may have had two coordinators even in a
+  // calm run, because the members of a ring disagree about coordinators while the ring forms.
   const hadTwoCoordinators =
     new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
   return story.operations.flatMap(
@@ -123,8 +124,8 @@ export const available: Checker = (story, plan) => {
       const own = plan.world.node.quorum
       const isAbsenceUnknown = Math.min(own.n - gone, live.length) < own.r
       if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
-      // The handler of a `reader` asks for such an object. Each of its calls then tries N
-      // coordinators, and the gets that queue behind it may time out.
+      // The handler of the test object `reader` (world/programs.ts) asks for an absent object. Each
+      // of its calls then tries N coordinators, and the gets that queue behind it may time out.
       const isReader = plan.keys.some(
         ({ key, program }) => key === request.key && program === 'reader'
       )
@@ -141,8 +142,9 @@ export const available: Checker = (story, plan) => {
 }
 
 /**
- * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That
- * takes two nodes that have written the ledger, one of which has written again during the attempt.
+ * Whether a retry may rightly fail with an unknown outcome, even after its coordinator has asked
+ * the other nodes about earlier attempts (dht/request-path/src/request/receipts.ts). That is so if
+ * two nodes have written the ledger, and it was written again during this attempt.
  */
 function mayStayInDoubt(story: Story, call: number): boolean {
   const { stores, authors, byCall } = story

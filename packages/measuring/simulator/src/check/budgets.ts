@@ -116,8 +116,9 @@ const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set([
 const WRITTEN_MS = 3_000
 
 /**
- * Puts and deletes may run in spite of an overdraft, so that an owner can repair the object, and
- * their senders may pay. A merge may be part of any event.
+ * The events that must not run while their object is overdrawn. Puts and deletes may, so that the
+ * object's creator can repair it, and their senders may pay for them. A merge is left out because
+ * it may be part of any event.
  */
 const CHECKED: ReadonlySet<string> = new Set(['get', 'timer'])
 

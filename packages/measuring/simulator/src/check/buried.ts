@@ -6,10 +6,11 @@
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
-// - A node was away for longer than tombstones are kept (the grace time), and none of the key's
-//   replicas (homes) stayed up throughout, with room for all copies, to tell it about the deletion;
-//   or it wrote the version itself, with W = 1; or it cannot know that any of those homes has
-//   received the version. An open network needs two such homes. The rules are in
+// - A node was away for longer than tombstones are kept (the grace time), and cannot tell that its
+//   copy was deleted. It learns that from a "witness": one of the key's replicas (homes) that
+//   stayed up throughout, with room for all copies. An open network needs two witnesses. The node
+//   also keeps a version that may be the only copy: one that it wrote itself with W = 1, or one
+//   that it cannot know any witness to have received. The rules are in
 //   dht/replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'

@@ -1,10 +1,13 @@
-// Checks that what only stands by changes nothing in a simulated run. The other checkers take every
-// version that a node has written for a write. This one gives credit only to clients, and follows
-// their puts by their tags (tags.ts).
+// Checks, in a simulated run, that "bystanders" do not undo what clients have written. Bystanders
+// are events that are not a client's accepted write: ticks of timers, merges, refused puts and dry
+// runs. The other checkers treat every version that a node stores as a legitimate write. This one
+// counts only clients' puts, and follows them by their unique texts, the tags (tags.ts).
 //
-// 1. Ticks and stored merges keep no put alive that a client has superseded. Only a state that a
-//    tick or a rival has changed may stay, without timers, and beside the same object.
-// 2. A merge takes no timer from an outranked rival.
+// 1. A tick or a stored merge does not bring back a put that a client has superseded. The exception
+//    is a "remnant" (dht/model/src/record/lineage.ts): a state that a tick or a rival has changed
+//    may stay, without its timers, as a sibling of the same object.
+// 2. A merge takes no timer from an outranked rival: an object that was created independently under
+//    the same key, and has lost against the other one.
 // 3. Puts that are refused do not use up their object's budget.
 // 4. A dry run stores nothing.
 import { type Dot, decodeValue, type Key, type ObjectRecord, type Sibling } from '@halley/model'
@@ -41,12 +44,14 @@ export const bystanders: Checker = function* (story, plan) {
 }
 
 /**
- * Returns a test of whether a record knows an acknowledged request that has superseded the put with
- * this tag.
+ * Returns a test for a key, a tag and a record. It is true if an acknowledged request has
+ * superseded the put with that tag, and the record's version vector covers that request.
  */
 function supersededTags({ operations, stores }: Story, plan: Plan) {
-  // A vector that was pruned no longer knows the put.
+  // Nothing is checked if this run prunes version vectors, because they may then forget the put.
   if (forgetsWithin(EVER_MS, plan)) return () => false
+  // `puts` has the version of each put, by `key tag`. For each write, `seen` is what it was meant
+  // to supersede, and `left` are the tags that its record still held.
   const puts = new Map<string, Dot>()
   const writes = new Map<Key, { dot: Dot; seen: ObjectRecord['context']; left: string[] }[]>()
   for (const operation of operations) {
@@ -63,8 +68,8 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
       request.op === 'put' ? (record?.siblings ?? []).flatMap(({ state }) => tagsIn(state)) : []
     writes.getOrInsert(request.key, []).push({ dot, seen, left })
   }
-  // A put that two coordinators have carried out has a second version, which its client does not
-  // know.
+  // The times at which each put was written, by `key tag`. A put with several is not judged: two
+  // coordinators have carried it out, and its client knows only one of the versions.
   const times = new Map<string, Set<number>>()
   for (const { key, record } of stores)
     for (const version of record.siblings)
@@ -85,6 +90,7 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
   }
 }
 
+/** Whether the exception of rule 1 may apply. `born` identifies an object since its creation. */
 function mayBeRemnant(version: Sibling, { siblings }: ObjectRecord, plan: Plan): boolean {
   const { ticks, items } = stateOf(version)
   const isChanged =
@@ -104,8 +110,8 @@ function hasRivalsTimer(version: Sibling): boolean {
 const PUT_MICROS = 100
 
 /**
- * Refusals for the budget of an object that takes no update, although all its versions together
- * cost less.
+ * Rule 3, for the test object `stubborn`, which refuses every update. Reports each request that
+ * finds its CPU budget used up, although the puts that made its versions cost less than the budget.
  */
 function* lockedOut({ only, authors }: Story, { world }: Plan, key: Key): Iterable<Violation> {
   const versions = [...authors.keys()].filter((name) => name.startsWith(`${key} `))

@@ -1,8 +1,11 @@
-// Checks that a get of a simulated run claims one value exactly if its siblings have one. A reply
-// that `yields` claims that the last reply is the value. There are only two such cases:
+// Checks, in a simulated run, that a get reports a conflict exactly if the concurrent versions
+// (siblings) that it found do conflict. A get has one reply for each sibling. A reply with the flag
+// `yields` says that it is no conflict, and that the last reply is the value. That is right in only
+// two cases:
 //
 // - All siblings are plain values that were put without a context. Then the last is the latest.
-// - The sibling is a rival, which another object has outranked.
+// - The sibling is a rival: an object that was created independently under the same key, and has
+//   lost against the other one.
 //
 // One put never conflicts with itself, even if two coordinators have carried it out.
 import type { ClientRequest, Reply, Sibling } from '@halley/model'
@@ -34,7 +37,8 @@ export const conflicts: Checker = function* ({ only, byCall, operations, stores 
       continue
     const shown = response.replies.flatMap((reply): Shown[] => {
       const version = versions.get(nameOf(key, reply.dot))
-      // A version that was superseded within a shared commit has reached no disk.
+      // A version may never have reached a disk, if a later put in the same quorum write has
+      // superseded it. Such a get is not judged.
       if (version === undefined) return []
       const put =
         version.code === undefined ? puts.get(`${key} ${tagsIn(version.state)[0]}`) : undefined
@@ -47,6 +51,7 @@ export const conflicts: Checker = function* ({ only, byCall, operations, stores 
   }
 }
 
+/** What is wrong with the replies of one get, or undefined if nothing is. */
 function faultOf(shown: readonly Shown[]): string | undefined {
   const puts = shown.flatMap(({ put }) => put ?? [])
   if (new Set(puts).size < puts.length) return 'is shown one put as two siblings'

@@ -113,7 +113,10 @@ export const merged: Checker = (story, plan) => {
   })
 }
 
-/** Then no home runs a handler (docs/build/timers.md, "Wrong clocks"). */
+/**
+ * Whether every home's clock may be wrong. No home runs a handler then (docs/build/timers.md,
+ * "Wrong clocks").
+ */
 function allHomesHaveWrongClocks(story: Story, plan: Plan, key: Key): boolean {
   return homesOf(story, plan, key).every((node) => story.clocks.mayBeWrong(node, story.healedAt))
 }
@@ -147,7 +150,10 @@ function mustEndWithOneVersion({ key, program = '' }: KeyPlan, story: Story, pla
   return operations.every(({ askedAt }) => askedAt >= story.formedAt)
 }
 
-/** The number of versions. Equal ones count once if the same requests have made them. */
+/**
+ * The number of versions that are not tombstones. Equal ones count once if the same requests have
+ * made them.
+ */
 function countValues(siblings: readonly Sibling[]): number {
   const values = siblings.filter(({ kind }) => kind === 'value')
   return new Set(values.map(({ requests, state }) => `${requests} ${state.toHex()}`)).size

@@ -8,8 +8,8 @@ import { missesReceipt, overtaken } from './once.ts'
 import { type Checker, endOf, successOf } from './story.ts'
 
 export const counted: Checker = (story, plan) => {
-  // A first attempt that its retry has overtaken may count as a get of its own, unless it found the
-  // retry's receipt (once.ts).
+  // A first attempt that was still in flight when its retry was sent may be counted as a further
+  // get, unless its coordinator has found the retry's receipt (once.ts).
   const late = overtaken(story).flatMap(({ first, retry }) => {
     const [again, written] = [successOf(first)?.context ?? {}, successOf(retry)?.context]
     return written === undefined || missesReceipt(again, written, plan) ? [first] : []
@@ -31,8 +31,9 @@ export const counted: Checker = (story, plan) => {
 }
 
 /**
- * A version's history passes each count once. So if three gets have each counted up to 7, the final
- * read has to show three siblings that have counted beyond that.
+ * Checks that no acknowledged increment is lost. Along one line of versions, the counter reaches
+ * each number only once. So if three gets have each counted up to 7, the final read has to show
+ * three siblings that have counted beyond that.
  */
 export const increments: Checker = function* (story, plan) {
   const operations = story.operations.filter(({ request }) => request.key === VISITS)

@@ -8,7 +8,7 @@ import { nameOf } from './versions.ts'
 /** A put of code never changes an object, and a value without `update` never reaches one. */
 export const creation: Checker = function* (story) {
   const tags = new TagHistory(story)
-  /** The puts of code that have made each object, by `key incarnation`. */
+  /** The call that has created each object, by `key born`. `born` is new with each creation. */
   const creators = new Map<string, number>()
   for (const { call, request, askedAt } of story.operations) {
     const tag = tagOf(request)
@@ -23,8 +23,8 @@ export const creation: Checker = function* (story) {
 }
 
 /**
- * Without a secret, only a node that has put an object may deploy to it, or delete it if it has no
- * onDelete.
+ * In a cluster without a secret, only a node that has put an object may deploy to it, or delete it
+ * if it has no onDelete.
  */
 export const creator: Checker = function* ({ byCall, stores }, { keys, world }) {
   if (world.node.isClosed) return

@@ -23,6 +23,7 @@ import { Absences } from './sleepers.ts'
 import type { Checker } from './story.ts'
 import { knowsAll, remembered } from './versions.ts'
 
+/** The version vector of each node's copy of one key. */
 type Disks = Map<NodeId, VersionVector>
 
 export const fresh: Checker = function* (story, plan) {

@@ -9,8 +9,8 @@
 //   and its writer (actor) has no version in the record.
 // - After an absence longer than tombstones are kept, a node discards a copy of which the key's
 //   replicas know no version. The same store may contain the copy that they have instead.
-// - On an open network, a node writes a copy that all replicas refuse again, as a rival
-//   (dht/replication/src/repair/vouching.ts).
+// - On an open network, a node whose copy all replicas refuse writes that copy again as a new
+//   object, a rival (dht/replication/src/repair/vouching.ts).
 import type { ObjectRecord, Sibling, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
@@ -45,6 +45,7 @@ export const growth: Checker = function* (story, plan) {
   }
 }
 
+/** Reports what the store has lost or brought back, compared with the disk's previous record. */
 function* shrunk(
   before: ObjectRecord,
   { node, key, record, at }: Stored,
@@ -63,8 +64,8 @@ function* shrunk(
   // write may not show, so this is not checked.
   if (record.siblings.length === 0 || forgetsWithin(EVER_MS, plan)) return
   if (!knowsAll(before.context, record.context)) return
-  // A version that a node has derived yields to a write that this disk may know already.
-  // `bystanders` checks those.
+  // A derived version, such as that of a tick (dht/model/src/record/lineage.ts), may be dropped
+  // because of a write that this disk already knew. bystanders.ts checks such versions.
   if (before.siblings.some(({ dot }) => !holds(record, dot) && !derived.has(nameOf(key, dot))))
     yield { check, message: `${node} dropped versions of ${key} for nothing`, at }
 }
@@ -83,7 +84,8 @@ function isGivenUp(
 }
 
 /**
- * Whether the record has nothing but versions of `before`, with new dots and another incarnation.
+ * Whether the record has nothing but versions of `before`, written again with new dots and as
+ * another object (`born`).
  */
 function isRivalOf(before: ObjectRecord, { siblings }: ObjectRecord): boolean {
   const isRewritten = ({ dot, born, writtenAt, state }: Sibling): boolean =>

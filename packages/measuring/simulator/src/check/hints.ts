@@ -148,9 +148,10 @@ class HintTracker {
         this.#pruned.getOrInsertComputed(key, () => new Set()).add(actor)
   }
 
-  // A copy that is older than the grace time is not delivered. The homes are asked first what they
-  // know about it, because they may have purged its tombstone. This also holds if newer versions
-  // have reached the copy since, because those are delivered by their own writes.
+  // Whether a hint may be dropped because of its age. A copy that is older than the grace time is
+  // not delivered. The homes are asked first what they know about it, because they may have purged
+  // its tombstone. This also holds if newer versions have reached the copy since, because those are
+  // delivered by their own writes.
   #isOld(node: NodeId, key: Key, kept: ObjectRecord, at: Millis): boolean {
     const { graceMs } = this.#plan.world.node
     // The later of the node's own clock and AHEAD, which no clock is ahead of unless a fault has
@@ -163,6 +164,7 @@ class HintTracker {
     return isOld(kept) || isOld(this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD))
   }
 
+  /** Rule 1: whether `node` may drop its hint for `home`, given the `vector` of the kept copy. */
   #isWhereItBelongs(
     node: NodeId,
     key: Key,
@@ -186,8 +188,8 @@ class HintTracker {
     })
   }
 
-  // The retry of a delete writes a tombstone even if it finds no object, whose quorum it then
-  // cannot know.
+  // The N of a record. It is the default N if the record has only tombstones without a quorum: the
+  // retry of a delete writes such a tombstone if it finds no object.
   #nOf(key: Key, { siblings }: ObjectRecord): number {
     const isUnaware = siblings.every(
       ({ kind, quorum }) => kind === 'tombstone' && quorum === undefined

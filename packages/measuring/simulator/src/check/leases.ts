@@ -40,8 +40,8 @@ export const leases: Checker = function* (story, plan) {
 }
 
 /**
- * Returns until when a node may keep its copy of a key because of a lease, as of the end of the
- * healing phase.
+ * Returns a function that says until when a node may keep its copy of a key because of a lease, as
+ * of the end of the healing phase.
  */
 export function promisedWhenHealed(
   { only }: Story,

@@ -1,7 +1,8 @@
 // Checks, in a simulated run, that a node drops a leftover copy only if all homes know every write
 // in it. A key's homes are its N replicas, and a leftover is a copy at any other node.
 //
-// There are four exceptions, all about the grace time, for which tombstones are kept:
+// There are four exceptions, all about the grace time, for which tombstones are kept. A copy that
+// is "set aside" is no longer served, but stays on the disk for the operator.
 //
 // - The object was deleted or has expired, and the grace time has passed.
 // - The copy is older than the grace time, no home knows any of its versions, each of them has been
@@ -60,6 +61,7 @@ export const leftovers: Checker = function* (story, plan) {
     const known = (disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`))?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
   }
+  // Whether the home has all writes of the record, and later ones too.
   const isAhead = (home: NodeId, key: Key, record: ObjectRecord): boolean =>
     holdsAll(home, key, record) &&
     !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})

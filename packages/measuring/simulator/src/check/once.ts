@@ -3,8 +3,9 @@
 //
 // The test object is the ledger (world/programs.ts). It counts how often each call has changed it,
 // and names the call that made each version. As the manual says, a call may still run twice if two
-// coordinators do not see each other's write. That includes an attempt that its retry has
-// overtaken, if it does not find the retry's receipt.
+// coordinators do not see each other's write. That includes an "overtaken" attempt, which was still
+// in flight when its retry was sent, if it does not find the retry's receipt. A receipt is the
+// record that a call has run, and is an entry of the object's version vector.
 
 import type { Millis } from '@halley/basics'
 import {
@@ -89,6 +90,7 @@ export function missesOtherWriters(plan: Plan): boolean {
   return maxClockSkew(plan) > SKEW_MS || mayResurrect(plan)
 }
 
+/** Reports each call that has changed the ledger again without one of the excuses above. */
 function ledgerRuns(story: Story, plan: Plan): Violation[] {
   const missesOthers = missesOtherWriters(plan)
   const late = overtaken(story)
@@ -99,8 +101,9 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
   /** The vector of the record in which a call first took effect. */
   const firstRuns = new Map<string, VersionVector>()
   const violations = new Map<string, Violation>()
-  // A stored merge that needs no onMerge repeats a state, with the name of its last call, but runs
-  // nothing.
+  // The versions that need no check. At first these are the ones that nodes have derived by
+  // themselves: a stored merge without onMerge repeats a state, including the name of its last
+  // call, but runs nothing.
   const seen = derivedVersions(story.only('sent', 'stored'))
   /** The record in which a node first showed a version that a call had made, by `node call`. */
   const made = new Map<string, { readonly record: ObjectRecord; readonly at: Millis }>()
@@ -145,6 +148,7 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
   return [...violations.values()]
 }
 
+/** The name under which the ledger counts a call: the payload of a get, or the tag of a put. */
 function callOf({ request }: Operation): unknown {
   return request.op === 'get' ? request.payload && decodeValue(request.payload) : tagOf(request)
 }

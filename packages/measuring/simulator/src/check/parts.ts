@@ -1,12 +1,15 @@
-// Checks how timers, lifetimes, quorums and code merge (docs/build/objects/concurrent.md). It
-// follows the test object `diary` (world/diary.ts), whose state says which values they may have.
+// Checks, in a simulated run, how the "parts" of an object besides its state merge: its timers,
+// lifetime, quorum and code (docs/build/objects/concurrent.md). It follows the test object `diary`
+// (world/diary.ts), whose state says which values the parts may have. A "side" is one of the
+// concurrent versions, as on the two sides of a partition.
 //
 // 1. Once versions are merged, each timer and the quorum have the value of their last change. Of
 //    concurrent changes, any may win, except that setting a timer beats clearing it. A timer that
-//    has run without the other side's request is due again. The lifetime is that of the longest
-//    side.
-// 2. No timer runs at a time from which it was moved or cleared by a version that the node holds.
-// 3. Replaced code answers no get that knows of the deploy.
+//    has run on one side is due again if that side had missed a request of the other. The lifetime
+//    is that of the longest side.
+// 2. A node does not run a timer at its former time if it holds a version that has moved or cleared
+//    that timer.
+// 3. The old code does not answer a get whose context covers the deploy of new code.
 
 import type { Millis } from '@halley/basics'
 import { type Dot, decodeValue, type Key, type Sibling } from '@halley/model'
@@ -42,6 +45,7 @@ export const parts: Checker = function* (story, plan) {
   }
 }
 
+/** Rule 1. */
 function* staleParts({ clocks }: Story, stores: readonly Stored[]): Generator<Violation> {
   for (const { node, key, record, at } of stores) {
     const [version, ...others] = record.siblings
@@ -62,14 +66,19 @@ function* staleParts({ clocks }: Story, stores: readonly Stored[]): Generator<Vi
   }
 }
 
-/** A merge gives a timer that has to run again a new time. */
+/**
+ * Whether an allowed time has passed, and `due` is later. A merge gives a timer that has to run
+ * again a new time.
+ */
 function isPostponed(due: Millis, allowed: readonly number[], now: Millis): boolean {
   return allowed.some((first) => first !== UNSET && first <= now && first < due)
 }
 
 /**
- * A merge remembers only the earlier of two times. It holds for both, if a clearing has seen only
- * that one.
+ * An exception to rule 1: a timer that was also cleared may have an earlier time than its last
+ * change gave it. When two sides have set different times, a merge keeps only the earlier one. If a
+ * clearing has seen only that earlier time, the timer stays set for the other side's sake, but
+ * still with the earlier time.
  */
 function isLeftByMerge(diary: Diary, part: Part, value: number): boolean {
   const isCleared = diary.notes.some(
@@ -91,6 +100,7 @@ function valueIn({ timers, expiresAt, quorum }: Sibling, part: Part): number {
   return timers?.find(({ name }) => name === part)?.due ?? UNSET
 }
 
+/** Rule 2. */
 function* staleTicks({ only, clocks }: Story, key: Key): Generator<Violation> {
   /** The stores of each node, since it may last have lost its copy. */
   const held = new Map<string, Stored[]>()
@@ -120,6 +130,7 @@ function hasMoved(store: Stored, due: number): boolean {
   )
 }
 
+/** Rule 3. */
 function* staleCode(
   { operations }: Story,
   key: Key,

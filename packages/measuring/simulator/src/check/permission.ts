@@ -70,8 +70,8 @@ function* secondPermissions({ only }: Story, holders: Holders): Iterable<Violati
           message: `${node} gives ${event.to} permission to write, although ${holder} has it`,
           at
         }
-      // A paused origin receives the refusal before it sends the permission, which then means
-      // nothing.
+      // A permission does not count if the coordinator has declined the request already. That
+      // happens at a paused origin, which receives the refusal before it sends the permission.
       if (!handover.isDeclined) holders.set(handover.request, event.to)
     }
   }

@@ -1,8 +1,7 @@
 // Checks that a refused put of a simulated run has written nothing (docs/start/consistency.md,
-// "After an error"). The danger is a second coordinator: it must not refuse for good what the first
-// one has written, or is about to write.
-// Each put writes a unique text, its tag (tags.ts), by which its versions are found in the story,
-// the record of the run.
+// "After an error"). The danger is a second coordinator: it must not give a final refusal for a put
+// that the first coordinator has written, or is about to write. Each put writes a unique text, its
+// tag (tags.ts), by which its versions are found in the story, the record of the run.
 //
 // A client may make several attempts at a put. What a refusal promises about them:
 // - With `details.outcome`: nothing.
@@ -55,7 +54,7 @@ export const refusals: Checker = (story, plan) => {
 
 /**
  * The client adds `details.outcome` if the failure of an earlier attempt has said that its value
- * may still appear (client/connection.ts).
+ * may still appear (interfaces/client/src/connection.ts).
  */
 function isMarkedByClient({ byCall }: Story, { id, call }: Operation): boolean {
   return byCall

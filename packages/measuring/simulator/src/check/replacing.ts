@@ -60,7 +60,7 @@ export const replacing: Checker = function* (story, plan) {
   }
 }
 
-/** Whether each read of the key meets each write. */
+/** Whether the key's read and write quorums overlap. */
 function overlaps(plan: Plan, { request }: Operation): boolean {
   const { n, r, w } = quorumOf(plan, request.key)
   return r + w > n

@@ -1,5 +1,6 @@
-// Checks the storage quotas in a simulated run: that of each owner (the node through which an
-// object was put), and that of all objects together. "Room" means space under a quota.
+// Checks the storage quotas in a simulated run: that of each account (`owner` in the code: the node
+// through which an object was put), and that of all objects together. "Room" means space under a
+// quota.
 //
 // A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more
 // room than the versions it replaces. Deleting is always possible, and nodes with a secret accept
@@ -44,8 +45,8 @@ export const room: Checker = function* ({ only, authors }, plan) {
   /** All records that any disk ever held, by key. */
   const records = new Map<string, ObjectRecord[]>()
   /**
-   * Versions that their author has stored, or failed to store. The latter may come back from nodes
-   * that received them.
+   * Versions that are not new to the node that made them (their author): it has stored them, or has
+   * failed to. After a failed store, a version may come back from the nodes that received it.
    */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their authors. */
@@ -76,15 +77,16 @@ export const room: Checker = function* ({ only, authors }, plan) {
     const ever = records.getOrInsert(key, [])
     if (record !== undefined) ever.push(record)
     if (isRoomy(plan, node)) continue
-    // A store with versions that this node has not made comes from another coordinator. Local state
-    // never does.
+    // Only this node's own writes are judged. A store with versions that it has not made comes from
+    // another coordinator. A store without a record changes the local state, and is always its own.
     if (record !== undefined && (madeHere.length === 0 || madeHere.length < change.versions))
       continue
     if (madeHere.length > 0 && madeHere.every(({ kind }) => kind === 'tombstone')) continue
     for (const [owner, bytes] of change.grown) {
       if (owner === NO_OWNER || bytes <= 0) continue
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
-      // A store that a broken disk has refused may still turn up after the next crash.
+      // The period begins no later than the store did (`askedAt`), because a store that a broken
+      // disk has refused may still turn up after the next crash.
       const min = usage.min(owner, Math.min(at - FULL_FOR_MS, event.askedAt))
       if (min <= allowed) continue
       // The growth is allowed if the new versions replace at least as much at other nodes.
@@ -164,8 +166,9 @@ function replacedRemotely(
   for (const sibling of read.flatMap(({ siblings }) => siblings)) {
     const { dot } = sibling
     if (knows(before.context, dot) || !supersedes(record, dot)) continue
-    // After a vector is pruned, a tombstone that it had superseded counts again, and in some plans
-    // a value.
+    // A version that one of these records had superseded already does not count, unless pruning of
+    // the vector may have brought it back. That can happen to a tombstone, and in some plans to a
+    // value.
     if (
       mayValuesResurrect ||
       sibling.kind === 'tombstone' ||

@@ -13,12 +13,12 @@ import type { Story } from './story.ts'
 import { AHEAD, knows } from './versions.ts'
 
 /**
- * The number of homes that have to confirm a deletion before a copy is given up, whatever the
- * others say.
+ * A witness is a home that stayed up, and so would know of a version unless its object was deleted.
+ * With this many witnesses, a node gives up its copy whatever the other homes say.
  */
 export const WITNESSES = 2
 
-/** How many suffice for a sleeper if all homes answer. */
+/** How many witnesses suffice for a sleeper if all homes answer. */
 export function fewestWitnesses(plan: Plan, key: Key): number {
   const { isOpenNetwork, quorum } = plan.world.node
   return isOpenNetwork || quorumOf(plan, key).n < quorum.n ? WITNESSES : 1
@@ -33,6 +33,7 @@ const UPTIME_RECORDS_IN_GRACE = 16
 /** Allows for the difference of clocks, and for the time until a new node is known as a home. */
 const NOTICE_MS = 5_000
 
+/** The counterpart of AHEAD: a clock that is just as far behind. */
 const BEHIND = { ...AHEAD, offsetMs: -AHEAD.offsetMs }
 
 export class Absences {
@@ -156,8 +157,9 @@ export function wasKeptForAll(
 const ABOUT_COPIES: ReadonlySet<string> = new Set(['write', 'stored', 'sums'])
 
 /**
- * Whether the sleeper holds a version, and for each of these homes has either kept a hint, or had
- * no contact between the write and its sleep.
+ * Whether the sleeper `node` holds the version `dot`, and cannot know that any of these homes has
+ * received it. For each home, it has either kept a hint, or had no contact between the write and
+ * its sleep.
  */
 export function wasUnconfirmed(
   { only, stores, clocks }: Story,
@@ -167,8 +169,8 @@ export function wasUnconfirmed(
   const holding = stores.filter((store) => store.key === key && knows(store.record.context, dot))
   if (!holding.some((store) => store.node === node)) return false
   const writtenAt = holding[0]!.at
-  // The sleeper has to compare its own clock with the writer's, unless the message itself brings a
-  // version that is as late.
+  // A contact counts only if the sleeper can tell that it came after the write: its own clock has
+  // reached the write's timestamp, or the message brings a version that is at least as late.
   const stampedAt = Math.max(...holding[0]!.record.siblings.map(clientTimeOf))
   const seemsLater = ({ at, message }: EventOf<'received'>): boolean =>
     clocks.earliest(node, at, at) >= stampedAt ||

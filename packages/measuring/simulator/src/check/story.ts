@@ -4,6 +4,10 @@
 // A checker does not trust the nodes. It knows what clients asked and were answered, which messages
 // passed, and what the disks hold. The only thing taken from a node's own report is its work in
 // flight.
+//
+// ../world/trace.ts defines the events of the trace. A "call" is a client's request, and has
+// several attempts if the client retries it. Maps are often keyed by a text of several parts with
+// spaces between them, which comments write as `node key`.
 
 import type { Millis } from '@halley/basics'
 import type {
@@ -188,6 +192,7 @@ function gatherOperations(events: readonly TraceEvent[]): Map<number, Operation>
   return operations
 }
 
+/** One operation for each call: its last attempt, with the start of its first. */
 function joinAttempts(attempts: Iterable<Operation>): Operation[] {
   const calls = new Map<string | number, Operation>()
   for (const attempt of attempts) {
@@ -213,8 +218,8 @@ export function successOf({ answers }: Operation): (ClientResponse & { ok: true 
 }
 
 /**
- * Whether a pong has shown the node another clock before `from`, and the node has not restarted
- * between that and `until`.
+ * Whether the node could compare its clock with a peer's: it has received a pong, which carries the
+ * peer's time, before `from`, and has not restarted between that pong and `until`.
  */
 export function hasComparedClock(
   { starts, only }: Story,

@@ -21,7 +21,8 @@ export const strict: Checker = (story, plan) => {
   const changes = plan.faults
     .filter((step) => CHANGES_OF_MEMBERS.has(step.do))
     .map(({ atMs }) => FOUNDING_MS + atMs)
-  // When the faults have ended, an operator removes the dead.
+  // The members also change when the faults have ended, because an operator then removes dead
+  // nodes.
   const healed = story.only('phase').filter(({ name }) => name === 'healed' && story.gone.size > 0)
   const changedAt = Math.min(...changes, ...healed.map(({ at }) => at))
   const damages = story.only('damaged')

@@ -58,7 +58,7 @@ export class TagHistory {
   readonly #versions = new Map<string, Map<string, FirstStored>>()
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
-  /** The same, for gets that had several replies. */
+  /** The same, for gets that returned several concurrent versions. */
   readonly #seenAsSibling = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
   readonly #tombstones = new Map<Key, VersionVector[]>()

@@ -2,8 +2,9 @@
 // either to the object or to each replica.
 //
 // 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without
-//    faults it runs once, at one node, unless that node has left requests for the key to the next
-//    home, or the clocks differ by about as long as the next home waits.
+//    faults it runs once, at one node. There are two exceptions. The first home has lent its lock
+//    of the key to another home, for that home's put. Or the clocks differ by about as long as the
+//    next home waits before it takes a timer over.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
 
 import type { Millis } from '@halley/basics'
@@ -35,12 +36,14 @@ export const timers: Checker = (story, plan) => [
 
 /** Events of objects that ran twice, in a run without faults. */
 function* runTwice({ only }: Story, plan: Plan): Iterable<Violation> {
-  // Any put may add a sibling to these, and each sibling runs the tick that clears its timer.
+  // These objects are skipped. Any put may add a sibling to them, and each sibling runs the tick
+  // that clears its timer.
   const withSiblings = plan.keys
     .filter(({ program = '' }) => TICKING.has(program))
     .map(({ key }) => key)
-  // A tick takes no lock, so it may run beside the put of a home that has borrowed one. It then
-  // yields to that put, and runs again.
+  // Keys whose lock a home has borrowed (dht/request-path/src/request/locks.ts) are skipped too. A
+  // tick takes no lock, so it may run concurrently with that home's put. The put then wins, and the
+  // tick runs again.
   const lent = new Set(
     only('sent').flatMap(({ message }) => (message.type === 'lock' ? message.key : []))
   )
@@ -79,8 +82,8 @@ function* repeated({ only }: Story): Iterable<Violation> {
 }
 
 /**
- * Timers that are due in hours, or that have been long overdue at the end although enough nodes are
- * left for a quorum.
+ * Reports timers that a wrong clock has set far into the future, and timers that have been long
+ * overdue at the end although enough nodes are left for a quorum.
  */
 function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   const trusted = story.clocks.latestTrusted(story.endedAt)

@@ -30,7 +30,7 @@ export function forgetsWithin(ms: Millis, { world: { node } }: Plan): boolean {
 /** No clock is further ahead of the world than this one, unless a fault sets it. */
 export const AHEAD: ClockOptions = { offsetMs: 5_000, drift: 0 }
 
-/** Longer than any run. */
+/** Longer than any run. So `forgetsWithin(EVER_MS, plan)` asks whether a run prunes at all. */
 export const EVER_MS: Millis = 3_600_000
 
 /** Many faults last longer than this. */
@@ -136,6 +136,7 @@ export function unlessPurgeable(
   return record === undefined || isPurgeable(record, plan, now) ? NOTHING : record
 }
 
+/** Whether every version was deleted or has expired at least the grace time before `now`. */
 export function isPurgeable(
   { siblings }: ObjectRecord,
   { world: { node } }: Plan,
@@ -171,8 +172,9 @@ function* writtenVersions(events: readonly TraceEvent[]) {
 }
 
 /**
- * The names of the versions that nodes have derived. The disks alone do not tell: a version may
- * yield before it is stored.
+ * The names of the derived versions: those that no client has asked for, such as that of a tick or
+ * a merge (dht/model/src/record/lineage.ts). Sent versions count too, because a derived version may
+ * be dropped before any disk stores it.
  */
 export function derivedVersions(events: readonly TraceEvent[]): Set<string> {
   const derived = new Set<string>()

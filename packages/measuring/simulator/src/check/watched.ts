@@ -102,8 +102,10 @@ export const prompt: Checker = ({ only, operations }, plan) => {
   })
 }
 
+/** What a watcher of this record should be shown: its versions as text, or an error code. */
 function shownOf(record: ObjectRecord, now: Millis): string {
-  // A rival goes with the object that has outranked it (docs/build/objects/guarding.md).
+  // Once an object is deleted or expired, the rivals that had lost against it count as gone too
+  // (docs/build/objects/guarding.md).
   if (activeSiblings(record, now).length === 0) return textOf([])
   const versions = distinctSiblings(liveSiblings(record, now))
   if (versions.some(({ code }) => CHANGED_BY_GETS.has(programOf(code?.source ?? ''))))

@@ -119,7 +119,10 @@ const COVERING_RUNS = 300
  */
 const PROGRESS_RUNS = 500
 
-/** Counts the runs of consecutive seeds, and prints each one that failed as soon as it ends. */
+/**
+ * Counts the runs of consecutive seeds of one family (arguments.ts), and prints each one that
+ * failed as soon as it ends.
+ */
 export class Tally {
   /** The seeds that failed, in ascending order. */
   readonly failed: string[] = []

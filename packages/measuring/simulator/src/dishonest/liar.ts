@@ -30,8 +30,8 @@ import type { Build, NodeLike } from '../world/host.ts'
 import { publicKeyOf, signEntry } from '../world/users.ts'
 
 /**
- * How many false records a liar sends unasked. Without a limit, two liars would keep each other
- * busy for ever.
+ * How many false records a liar sends unasked ("plants"). Without a limit, two liars would keep
+ * each other busy for ever.
  */
 const PLANTS = 60
 

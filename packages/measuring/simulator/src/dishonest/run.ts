@@ -151,6 +151,7 @@ function checkAuthentic(sightings: readonly Sighting[], written: readonly Writte
   })
 }
 
+/** The check `rollback`: compares each store with the same node's previous copy. */
 function checkRollbacks(sightings: readonly Sighting[]): Violation[] {
   const copies = new Map<string, readonly SignedEntry[]>()
   return sightings.flatMap(({ node, key, at, how, entries = [], forgotten }) => {

@@ -60,7 +60,8 @@ export function measureChurn(options: typeof CHURN_DEFAULTS): Results {
       gets.set(event.call, event.request.key)
       asked.delete(`${event.node} ${event.request.key}`)
     } else if (event.type === 'sent') {
-      // Earlier reads belong to another operation.
+      // A forwarded request begins a new read at its coordinator, so the earlier ones are
+      // forgotten.
       if (event.message.type === 'request') asked.delete(`${event.to} ${event.message.request.key}`)
       if (event.message.type !== 'read') return
       const name = `${event.node} ${event.message.key}`

@@ -75,6 +75,7 @@ export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFA
     }
   }
   const percent = (share: number): number => Math.round(share * 1_000) / 10
+  // The percentage of refused objects so far, each time that another tenth of the room is used.
   const refusedAt: number[] = []
   let refusedAt95: number | undefined
   while (put < (OFFERED * nodes * room) / COPIES) {

@@ -79,7 +79,7 @@ export function measureGroups(options: typeof GROUPS_DEFAULTS): Results {
   }
 }
 
-/** One write each millisecond. Returns how many have failed. */
+/** Sends one write each millisecond, each through a random node. Returns how many have failed. */
 function write(large: LargeWorld, writes: number): number {
   const { world, prng, live } = large
   let [answered, failed] = [0, 0]
@@ -131,6 +131,7 @@ function membersOf({ members }: GroupView): NodeId[] {
   return members.flatMap(({ node, state }) => (state === 'current' ? node : []))
 }
 
+/** How often the most frequent node occurs in the list. */
 function most(nodes: readonly NodeId[]): number {
   const byNode = Map.groupBy(nodes, (node) => node)
   return Math.max(...byNode.values().map(({ length }) => length))

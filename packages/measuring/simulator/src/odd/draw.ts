@@ -24,8 +24,9 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
   const [main, isMixed] = [prng.pick(oddities), prng.chance(0.3)]
   const isOpen = prng.chance(0.8)
   const ordinary = 4 + prng.below(6)
-  // On an open network, nodes with another quorum may be the majority. Other odd nodes may not:
-  // nothing protects from a majority with wrong clocks, or from one within a private cluster.
+  // In a "crowd", the odd nodes are the majority. That is drawn only for nodes with another quorum,
+  // on an open network. Nothing protects from a majority with wrong clocks, or from an odd majority
+  // within a private cluster.
   const isCrowd = isOpen && !isMixed && main.endsWith('-copies') && prng.chance(0.5)
   const odd = fair ? 0 : isCrowd ? ordinary + 1 : 1 + prng.below(Math.floor(ordinary / 2))
   const nodes = Array.from({ length: ordinary + odd }, (_, at) => `n${at}`)

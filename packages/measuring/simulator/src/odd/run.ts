@@ -61,6 +61,7 @@ function judge(
    * those of later puts that failed.
    */
   const current = new Map<Key, string[]>()
+  // The nodes that have stored each tag.
   const holders = new Map<string, Set<NodeId>>()
 
   /**

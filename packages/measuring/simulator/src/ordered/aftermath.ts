@@ -5,9 +5,12 @@
 //      ▲      │ a majority's disks were destroyed              are as the placement says
 //      └── the operator recovers
 //
-// `harms` lists a node once for each time that it has lost data. A group's margin is the number of
-// failures that it survives (margins.ts). A lost group is recovered only if more nodes were harmed
-// than its best margin. Otherwise its loss is a violation. A damaged value reads as no bytes.
+// Two more stages follow: all timers have ticked, and all watchers have seen the last write.
+//
+// `Faults.harms` (../run/faults.ts) lists a node once for each time that it has lost data. A
+// group's margin is the number of failures that it survives (margins.ts). A lost group is recovered
+// only if more nodes were harmed than its best margin. Otherwise its loss is a violation. A damaged
+// value reads as no bytes.
 
 import { createPrng, type Millis, type Prng } from '@halley/basics'
 import { isOrdered, type NodeId, REPLICAS } from '@halley/model'
@@ -58,7 +61,8 @@ export class Aftermath {
   }
 
   /**
-   * Returns the first stage that fails.
+   * Runs the stages, and returns a violation for the first that fails. Each stage returns a
+   * description of its problem, or undefined if there is none.
    * @param isWatched returns what a watcher has yet to see, or undefined if all are up to date
    */
   run(isWatched: () => string | undefined): Violation[] {
@@ -110,8 +114,9 @@ export class Aftermath {
       else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
       return 'the groups were never created'
     }
-    // The log on a restored disk may name members that have left since. And a node that left while
-    // it was unreachable was not replaced.
+    // Once a disk was harmed, a node that has left counts as harmed too, in two cases. The log on a
+    // restored disk may still name it as a member. Or it was unreachable while it left, and so was
+    // not replaced.
     const isRestored = [...this.#world.hosts.values()].some(({ disk }) => disk.isReplaced)
     for (const { id, left } of this.#world.hosts.values())
       if (harmed.size > 0 && left && (isRestored || mayLeaveInSilence(this.#plan, id)))
@@ -130,7 +135,8 @@ export class Aftermath {
 
   /**
    * Whether the groups may never be created: half of the nodes have lost their disks, or a node's
-   * pledge (`P`) is damaged or names a lost candidate.
+   * pledge is damaged or names a lost candidate. The pledge (`P` on the disk) is the node's vote
+   * for a candidate to create the groups.
    */
   #mayStayUnfounded(harmed: ReadonlySet<NodeId>): boolean {
     const hosts = [...this.#world.hosts.values()]
@@ -146,8 +152,8 @@ export class Aftermath {
   }
 
   /**
-   * Describes stale data or a misplaced group. A group may only have seemed to serve, before its
-   * leader noticed that its majority was gone.
+   * Describes stale data or a misplaced group. After a loss of data it checks again that all groups
+   * serve: a group may only have seemed to, before its leader noticed that its majority was gone.
    */
   #untidy(): string | undefined {
     const untidy = this.#leftovers() ?? this.#misplaced()
@@ -162,6 +168,7 @@ export class Aftermath {
     this.#world.agenda.pass(REQUEST_MS, () => isDone)
   }
 
+  /** Reads, writes and reads each key. Describes a request that was not decided in time. */
   #unanswered(): string | undefined {
     const steps = this.#keys.flatMap(({ key }): Step[] => [
       { op: 'get', key },
@@ -228,6 +235,7 @@ export class Aftermath {
     return up > this.#live.length && this.#live.length < this.#plan.world.node.quorum.n
   }
 
+  /** Describes a group whose members or leader are not those that the placement chooses. */
   #misplaced(): string | undefined {
     const group = this.#survey().find(({ group, state, leader, members, outgoing }) => {
       const homes = this.#homesOf(group)

@@ -21,7 +21,7 @@ const LAGGING_MS = 1_200
 /** Longer than any election timeout. */
 const TIMEOUT_MS = 2_300
 
-/** Has clients read every key at the node, after some time. */
+/** Makes new clients read every key at the node, after `afterMs`. */
 type Read = (node: NodeId, afterMs: number) => void
 
 /**
@@ -55,8 +55,8 @@ export function takeAim(
       case 'crash':
         return faults.strike({ ...time, do: blow, node: leader })
       case 'stall':
-        // A paused leader that is also cut off finds reads waiting when it resumes, and has not
-        // heard of its successor.
+        // This tests for stale reads. The leader finds reads waiting when it resumes. If it was
+        // also cut off, it has not heard of its successor by then.
         read(leader, forMs - 1)
         if (prng.chance(0.7)) faults.strike({ ...time, do: 'partition', from: [leader] })
         return faults.strike({ ...time, do: blow, node: leader })

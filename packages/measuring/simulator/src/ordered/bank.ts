@@ -21,9 +21,13 @@ import type { World } from '../world/world.ts'
 import { type Account, OPENING_BALANCE, REFUSED_AMOUNT } from './account.ts'
 import { Workload } from './workload.ts'
 
-/** A key with a slash makes the receiver's leader look for a class first. */
+/**
+ * Two keys have a slash, like that of an instance. A message to such a key makes the leader of its
+ * group look for a class first.
+ */
 const ACCOUNTS = ['ann', 'ben', 'bank/cy', 'bank/dee']
 
+/** The error codes of a message to an account that does not exist yet. */
 const ABSENT: readonly unknown[] = ['NOT_FOUND', 'CLASS_UNKNOWN']
 
 const REQUESTS = 50
@@ -88,7 +92,7 @@ export class Bank extends Workload {
     this.world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#transfer(left - 1))
   }
 
-  /** The receiver becomes reliable when the faults have ended. */
+  /** Plays the webhooks' destination. While the faults last, it sometimes fails or hangs. */
   readonly #receive: Outside['post'] = (_, { id, path: item }, done) => {
     const ids = this.#seen.get(item)
     if (ids !== undefined) this.ways.add('repeated webhook')
@@ -141,7 +145,8 @@ export class Bank extends Workload {
       onePerItem
     )
     for (const [name, { sent, answers }] of accounts) {
-      // The receiver may not have existed yet.
+      // The transfers that failed because the receiving account did not exist yet, with their
+      // errors.
       const missed = new Map(
         answers.flatMap(([, item, result]) => (ABSENT.includes(result) ? [[item, result]] : []))
       )

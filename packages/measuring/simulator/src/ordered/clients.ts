@@ -5,8 +5,8 @@
 // A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes,
 // and each object holds a list of tags, its `items`. A step that is `knowing` sends the context
 // that the client last saw, and one that is `matching` makes that context a condition. A put to a
-// list is an update. If that finds no list, the client creates one, in a call of its own that is
-// `absent`.
+// list is an update. If that finds no list, the client creates one in a further call, which has the
+// condition that there is no object (`absent`).
 
 import type { Millis } from '@halley/basics'
 import {
@@ -75,8 +75,8 @@ export class OrderedClient extends PlannedClient {
   readonly #known = new Map<Key, { readonly context: VersionVector; readonly tag: string }>()
   readonly #session: Numbering
   /**
-   * The numbers of the calls that it has not yet declared finished in its session. It does that
-   * every `markEvery` calls.
+   * The numbers of the calls that the client has not yet declared finished in its session
+   * (dht/model/src/requests/sessions.ts). It declares them finished every `markEvery` calls.
    */
   readonly #numbers: number[] = []
 
@@ -126,6 +126,7 @@ export class OrderedClient extends PlannedClient {
     return numbered.id
   }
 
+  /** Sends one attempt to `node`. A transient failure or a lost answer leads to the next node. */
   #attempt(call: Call, sent: Sent, node: NodeId, attempt: number): void {
     const [world, { name }] = [this.world, this.own]
     const { request, signed, sentId } = sent

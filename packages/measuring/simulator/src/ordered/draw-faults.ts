@@ -145,7 +145,9 @@ const KINDS: readonly Kind[] = [
     prng.chance(0.3) ? { do: 'recover', node } : { do: 'stall', node, forMs }
 ]
 
-/** What is listed twice is twice as likely. */
+/**
+ * The triggers of aims, and below their blows. An entry that is listed twice is twice as likely.
+ */
 const MOMENTS = [
   'heartbeat',
   'entry',

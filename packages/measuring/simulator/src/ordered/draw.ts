@@ -66,8 +66,8 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
 const OPEN_SHARE = 0.2
 
 /**
- * No node trusts another, so witnesses decide who speaks for a group. All may query, which indexes
- * need.
+ * Turns the cluster into an open network, in which no node trusts another's word about a group. All
+ * nodes may query indexes, because league.ts asks any of them.
  */
 function withOpenNetwork({ world, ...plan }: Plan): Plan {
   const node = {
@@ -136,7 +136,7 @@ function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
   }
 }
 
-/** Uses three groups, so that rivals for a name are in different ones. */
+/** Uses three groups, so that the instances that compete for a name are in different ones. */
 function withSignups({ world, keys, ...plan }: Plan): Plan {
   const node = { ...world.node, orderedGroups: 3 }
   return {

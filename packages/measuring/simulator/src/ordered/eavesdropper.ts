@@ -168,7 +168,7 @@ export class Eavesdropper {
         'own term',
         `the leader of term ${term} committed entry ${commit} of term ${previous.term} by itself`
       )
-    // Term 0 stands for an entry that the leader has dropped.
+    // Term 0 stands for an entry that the leader has dropped from its log, which cannot be checked.
     if (previous.term > 0)
       this.#checkCompleteness(history, leaderTerm, term, previous.index, previous.term)
     for (const [at, { members, term: entryTerm }] of entries.entries()) {

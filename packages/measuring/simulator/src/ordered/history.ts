@@ -48,6 +48,7 @@ export function checkHistory(
   })
 }
 
+/** Whether the client has learned the call's outcome. */
 function isDecided({ end }: Call): boolean {
   return Number.isFinite(end)
 }
@@ -214,8 +215,8 @@ function checkLists(calls: readonly Call[]): string | undefined {
 }
 
 /**
- * The decisions that nodes gave to the attempts at a write. A get that finds nothing to change is a
- * read.
+ * The answers to the attempts at a write that are decisions (`isDecision`). A get with a tag is a
+ * write too, because it appends. But if its first attempt finds no list, that attempt was a read.
  */
 export function decisionsOf({ step, answers }: Call): ClientResponse[] {
   const isWrite = step.op !== 'get' || (step.tag !== undefined && step.waitMs === undefined)
@@ -225,6 +226,7 @@ export function decisionsOf({ step, answers }: Call): ClientResponse[] {
   })
 }
 
+/** All attempts at one write must get the same answer, because a retry must not run it again. */
 function checkRepeats(calls: readonly Call[]): string | undefined {
   const text = (response: ClientResponse): string =>
     encodeMessage({ type: 'response', id: 0, response }).join()

@@ -98,6 +98,7 @@ export class League extends Workload {
     this.world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#play(left - 1))
   }
 
+  /** Queries the index at a random node, and keeps the page for `#checkPages`. */
   #observe(): void {
     const [answered, at] = [this.#answered.length, this.world.agenda.now]
     this.#query(this.prng.pick([...this.world.hosts.keys()]), RANKS, (items) => {
@@ -135,6 +136,7 @@ export class League extends Workload {
     return scan
   }
 
+  /** Describes an index whose entries differ from the scan of the instances. */
   #difference(scan: ReadonlyMap<string, readonly string[]>): string | undefined {
     for (const definition of [RANKS, ITEMS]) {
       const [field = ''] = definition.key

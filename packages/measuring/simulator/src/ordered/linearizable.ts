@@ -38,6 +38,7 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
   const optional = operations.filter(({ isOptional }) => isOptional)
   const bits = new Map(operations.map((operation, at) => [operation, 1n << BigInt(at)]))
   const tried = new Set<string>()
+  // The dead end with the fewest operations left, for the error message.
   let stuck = { left: required, state: undefined as State | undefined }
 
   // Yields the states after `next`, each with the operations done so far as bits. An optional
@@ -63,6 +64,8 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
     }
   }
 
+  // Whether the operations `left`, sorted by their ends, have a valid order from `state` on. Any of
+  // them can come next if it started before the first one ended.
   function search(left: Operation[], state: State | undefined, done: bigint): boolean {
     const [first] = left
     if (first === undefined) return true

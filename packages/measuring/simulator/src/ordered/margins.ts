@@ -23,7 +23,7 @@ export function checkMargins(
   faults: Faults
 ): Violation[] {
   const change = changes.find(({ at, before, after }) => {
-    // A recovery ends the members of the earlier epoch one by one.
+    // Changes after a forced recovery are not judged. It removes the earlier members one by one.
     if (faults.recoveries.some((recovery) => recovery.at <= at)) return false
     const needed = before.filter(
       (node) =>

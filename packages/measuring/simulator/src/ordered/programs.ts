@@ -14,8 +14,9 @@ const TICK = '@'
 export const TICKS = 5
 
 /**
- * The handlers of a list, which anybody may delete. A get with a capability waits for a later
- * reply, which the next put sends.
+ * The handlers of a list, which anybody may delete. A get with a payload appends it. If its caller
+ * has a capability (an address for a later reply), the get is not answered at once: the next put
+ * sends its reply.
  */
 const LIST: Handlers = {
   onPut: ({ state }) => ({ reply: state }),

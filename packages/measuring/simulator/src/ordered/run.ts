@@ -4,8 +4,9 @@
 //
 // The eavesdropper checks Raft's safety from the nodes' messages, and tells `takeAim` when a fault
 // would hurt most, as just after an election. Workloads run beside the clients, and check one
-// feature each: the bank sends, the league indexes, and the signups unique indexes. No group may
-// shrink without a loss, and after the faults every group must serve and follow the placement.
+// feature each: bank.ts checks messages and webhooks, league.ts indexes, and signups.ts unique
+// indexes. No group may shrink without a loss, and after the faults every group must serve and
+// follow the placement.
 
 import type { Millis } from '@halley/basics'
 import { bareKey, type ClientResponse, isOrdered } from '@halley/model'
@@ -86,8 +87,8 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
-  // A message that a fault has delayed still blocks its link. And a leader needs a moment to notice
-  // that a member has lost its disk.
+  // The checks wait a moment. A message that a fault has delayed still blocks its link. And a
+  // leader needs a moment to notice that a member has lost its disk.
   agenda.run(
     Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0))
   )
@@ -183,10 +184,12 @@ function checkAvailable(
   history: readonly Call[]
 ): Violation[] {
   const { links, disk, node } = world
-  // The check is skipped if messages or stores fail or stall at random, if there are several
-  // faults, or if the fault strikes within 3 s of the first request, while the groups may still be
-  // forming, or if `copiesSlowly`. With a fault, it also needs groups of three, and at most one
-  // node that is not spared.
+  // The check is skipped in these cases:
+  // - Messages or stores fail or stall at random.
+  // - There are several faults.
+  // - The fault strikes within 3 s of the first request, while the groups may still be forming.
+  // - Snapshots are slow (`copiesSlowly`).
+  // - There is a fault, and the groups have fewer than three members, or it hits several nodes.
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
   const isFormed =

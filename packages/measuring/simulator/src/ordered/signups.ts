@@ -59,6 +59,7 @@ export class Signups extends Workload {
     }
   }
 
+  /** Plays `left` more rounds. In each, two or three new instances compete for a new name. */
   #play(left: number): void {
     const [prng, { agenda }] = [this.prng, this.world]
     if (left === 0 || !this.isOpen) return
@@ -100,6 +101,7 @@ export class Signups extends Workload {
     return signup
   }
 
+  /** Describes the first broken rule of those at the top of this file, or returns undefined. */
   #fault(): string | undefined {
     const items = this.#scan()
     if (items.size < this.#signups.length) return 'some instances cannot be read'

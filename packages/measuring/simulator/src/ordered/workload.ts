@@ -15,6 +15,7 @@ import type { OrderedWay } from './ways.ts'
 export const ANSWER_MS: Millis = 10_000
 
 export abstract class Workload {
+  /** The mechanisms that this workload has seen in use, for the report on coverage (ways.ts). */
   readonly ways = new Set<OrderedWay>()
   /** False once the faults have ended. No further request begins then. */
   isOpen = true

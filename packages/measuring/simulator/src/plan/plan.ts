@@ -4,6 +4,9 @@
 // A seed draws a plan (draw/plan.ts), and the plan determines the run. A plan without some of its
 // requests or faults is still a plan. So a failing one can be shrunk (shrink.ts) and kept as text
 // (plan-text.ts).
+//
+// ../run/run.ts runs a plan. Its "world" is the simulated environment: the links, the disks and the
+// options of the nodes.
 
 import type { Millis } from '@halley/basics'
 import type { Key, NodeId, Quorum } from '@halley/model'
@@ -22,6 +25,7 @@ export interface Plan {
    * they have opened (world/network/nat.ts).
    */
   readonly behindNat: readonly NodeId[]
+  /** The clock of each node, in the order of `nodes`. */
   readonly clocks: readonly ClockOptions[]
   readonly world: WorldOptions
   readonly keys: readonly KeyPlan[]
@@ -47,7 +51,7 @@ export interface ClientPlan {
   readonly steps: readonly ClientStep[]
   /**
    * If set, the client numbers its ordered requests in a session, and declares them finished after
-   * this many. An unsigned one without retries has no id.
+   * this many. A request without a signature and without retries then gets no id.
    */
   readonly markEvery?: number
 }

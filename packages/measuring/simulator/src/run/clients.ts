@@ -78,8 +78,8 @@ export abstract class PlannedClient {
   }
 
   /**
-   * The node's wall clock. If the node has not joined yet, a retry takes the request to another
-   * one.
+   * The node's wall clock, or the true time if the node has not joined yet. A request to such a
+   * node fails, and its retry goes to another one.
    */
   protected timeAt(node: NodeId): Millis {
     return this.world.hosts.get(node)?.reading ?? EPOCH_MS + Math.floor(this.world.agenda.now)
@@ -99,7 +99,7 @@ export abstract class PlannedClient {
 export class Client extends PlannedClient {
   readonly #keys: readonly KeyPlan[]
   readonly #contexts = new Map<Key, VersionVector>()
-  /** The keys that had an object, by the last answer. */
+  /** The keys under which this client's last answer has shown an object. */
   readonly #taken = new Set<Key>()
 
   constructor(own: ClientPlan, keys: readonly KeyPlan[], world: World) {
@@ -179,6 +179,7 @@ export class Client extends PlannedClient {
     return code && !this.#taken.has(key) ? 'code' : 'update'
   }
 
+  /** The reaction to a failure, by the table above the class. Undefined if there is none. */
   #secondRequest(
     step: ClientStep,
     first: ClientRequest,
@@ -252,7 +253,7 @@ export function beginWatching({ watchers }: Plan, world: World): void {
       world.trace.add(node, { type: 'shown', watcher: `w${at}`, key, response: seen.response })
       watch(seen)
     }
-    // A new connection begins with an ordinary get.
+    // After a reconnect the watcher passes no last state, so it is shown the current one.
     const broken = (): void => void world.agenda.after(RECONNECT_MS, watch)
     watch()
   }

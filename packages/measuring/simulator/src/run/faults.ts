@@ -150,8 +150,8 @@ export class Faults {
       case 'damage':
         return this.#at(step.node)?.disk.order.damage(step.which)
       case 'recover':
-        // At a node that knows of no groups, this would create a second set of groups, which cannot
-        // be repaired.
+        // Skipped at a node that knows of no groups. There it would create a second set of groups,
+        // which cannot be repaired.
         return this.#at(step.node)?.node?.groups === undefined ? undefined : this.recover(step.node)
       // These are read from the plan elsewhere: by ../ordered/aims.ts, ../dishonest/liar.ts and
       // `#join`.
@@ -291,12 +291,14 @@ export class Faults {
     this.#later(downMs + upMs, () => this.#flap(step, until))
   }
 
+  /** Runs the action after `ms`, unless the faults have been ended by then. */
   #later(ms: Millis, action: () => void): void {
     this.#world.agenda.after(ms, () => {
       if (!this.#over) action()
     })
   }
 
+  /** The node's machine, or undefined if it has not joined yet. */
   #at(node: NodeId): Host | undefined {
     return this.#world.hosts.get(node)
   }

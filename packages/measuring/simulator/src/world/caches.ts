@@ -1,8 +1,9 @@
 // The simulator's stand-in for `comet.cached`, which keeps values in a sandbox's heap between
-// events. A node names the heap to use by its stamp. Here every ordered object caches its state,
-// and its handlers trust the cache instead of what is stored. No heap is ever dropped, not even by
-// a restart. So a node that names the heap of another version loses or invents changes, which
-// ../ordered/history.ts detects.
+// events. Each outcome of a handler has a "stamp", a number that identifies the heap after that
+// run. With the next event, the node passes the stamp of the heap to use. Here every ordered object
+// caches its state, and its handlers trust the cache instead of what is stored. No heap is ever
+// dropped, not even by a restart. So a node that names the heap of another version loses or invents
+// changes, which ../ordered/history.ts detects.
 import { type EncodedValue, isOrdered } from '@halley/model'
 import type { Outcome } from './programs.ts'
 import type { Handle } from './sandbox.ts'

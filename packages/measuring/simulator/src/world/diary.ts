@@ -1,6 +1,10 @@
 // The test object `diary` (programs.ts) changes its timers, its lifetime and its quorum at random,
 // and notes each change in its state. Its onMerge unites the notes. So the state says which values
-// each part may have, whatever a node keeps to decide that (../check/parts.ts).
+// each part may have, independently of the node's own bookkeeping. ../check/parts.ts compares the
+// two.
+//
+// A "part" is one of these four settings (PARTS). A "side" is one of the concurrent versions that a
+// merge unites, as on the two sides of a partition.
 import { createPrng, type Millis, type Prng } from '@halley/basics'
 import type { Value } from '@halley/model'
 
@@ -17,6 +21,7 @@ export const UNSET = 0
  */
 export const LIFETIME_STEP_MS = 86_400_000
 
+/** One change of a part. */
 export type Note = {
   readonly id: string
   readonly part: Part
@@ -94,6 +99,7 @@ export function diaryHandlers(release: number) {
   }
 }
 
+/** A handler's result that gives a random part a random value, and notes that in the state. */
 function change(diary: Diary, now: Millis, seed: string) {
   const prng = createPrng(seed)
   const part = prng.pick(PARTS)
@@ -163,7 +169,8 @@ function lifetimeOf(diary: Diary): number {
 }
 
 /**
- * Whether a side has run the timer, and knows each request of the sides where it has yet to run.
+ * Whether the timer that this note has set need not run again after the merge. That is so if one
+ * side has run it, and that side had seen all changes of the sides on which it is still due.
  */
 function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
   const waiting = diaries.filter(({ notes }) =>
@@ -173,8 +180,9 @@ function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
 }
 
 /**
- * If a timer was set again and has then run, its former time still holds for the requests that it
- * has missed.
+ * Restores the notes of timers that the merge would otherwise skip. Suppose that one side has moved
+ * the timer `soon` and then run it, without having seen all changes of another side. The time at
+ * which the timer is due on that other side then stays in force.
  */
 function withSkippedTimers(notes: Note[], diaries: readonly Diary[]): Note[] {
   const latest = notes.filter(({ part, isReplaced }) => part === 'soon' && !isReplaced)

@@ -54,6 +54,7 @@ export class KeyIndex {
     return this.#sorted
   }
 
+  /** Up to `max` keys with this N in these regions of the key space, after the key `after`. */
   page({ n, regions, after, max }: Listing): KeyPage {
     const entries = this.entries()
     const behind = after === undefined ? undefined : positionOf(after)

@@ -99,8 +99,9 @@ export class Disk {
   membership: Membership | undefined
   versions: StoredVersions | undefined
   /**
-   * The highest epoch of any copy. A copy's epoch says which of this disk's successive copies of
-   * the key it is. Its `mark` has that, and its N.
+   * The highest epoch of any copy. A disk may drop its copy of a key and later get another, which
+   * then has a higher epoch (dht/model/src/record/version.ts). A copy's `mark` holds its epoch and
+   * its N.
    */
   epoch = 0
   /** How many stores have changed a copy. */
@@ -111,9 +112,10 @@ export class Disk {
   isFull = false
   /** By how much a fault delays every store. */
   addMs: Millis = 0
-  /** The records that no home has confirmed. */
+  /** The records that the node has set aside for its operator, because no home confirmed them. */
   aside = new Map<Key, ObjectRecord>()
   #copies = new Map<Key, Copy>()
+  /** The overdrafts of CPU budgets (see `owe`). */
   #debts = new Map<string, Debt>()
   #hints = new Map<NodeId, Set<Key>>()
   #damaged = new Set<Key>()
@@ -192,6 +194,8 @@ export class Disk {
    * Makes a backup. The returned function restores it, while the node is down. In the trace, each
    * copy that has changed since the backup is first damaged, and then stored as it was in the
    * backup. It is damaged again if it was so in the backup.
+   * @param options `from` is the disk to copy. `isNoticed` is false for a snapshot of the whole
+   *   disk, which the node cannot tell from the original.
    */
   backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
     const { uptime, membership, versions, epoch } = from

@@ -39,8 +39,8 @@ export class SimulatedOrderDisk implements OrderDisk {
    * read.
    */
   damage(which: number): void {
-    // The spare copy of the group set is left out: only a backup helps a lone node that has lost
-    // both.
+    // The key `E` is never damaged. It is the spare copy of `F`, the record that the groups exist
+    // (ordered/order/src/disk/layout.ts). Only a backup could help a lone node that has lost both.
     const keys = this.#values.keys({}).filter((key) => key !== 'E')
     const key = keys[which % keys.length]
     if (key !== undefined) this.#values.set(key, new Uint8Array(0))

@@ -47,7 +47,10 @@ interface Event {
   readonly incoming: Properties
   /** The states of a merge's versions. */
   readonly siblings: readonly Properties[]
-  /** Those of them that are an outranked rival's. */
+  /**
+   * Those of the `siblings` that belong to a rival: an object that was created independently under
+   * the same key, and has lost.
+   */
   readonly rivals: readonly Properties[]
   /** The node's wall clock. */
   readonly now: number
@@ -180,6 +183,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
         : { reply: state }
     }
   },
+  /** Every get fails. */
   failing: { ...REGISTER, onGet: () => ({ fails: 'HANDLER_THREW' }) },
   /**
    * A cart with two timers: one of the object (`beat`), and one of each replica (`pulse`). `ticks`
@@ -324,7 +328,7 @@ export const MERGING: ReadonlySet<Program> = new Set([
 ])
 
 /**
- * Programs whose default timer ticks beside the clients, and whose state any update overwrites
+ * Programs whose default timer ticks while clients use them, and whose state any update overwrites
  * (check/bystanders.ts).
  */
 export const TICKING: ReadonlySet<Program> = new Set(['idle', 'busy', 'merging'])
@@ -343,7 +347,7 @@ export const REHEARSED: Program = 'rehearsed'
 export const DIARY: Program = 'diary'
 export const FIXED_DIARY: Program = 'fixed-diary'
 
-/** Those timers stop at this time, so that the run comes to rest. */
+/** The timers of the TICKING programs stop at this time, so that the run comes to rest. */
 const LAST_TICK_AT = EPOCH_MS + 45_000
 
 /** Longer than a run. */
@@ -394,7 +398,8 @@ export function programOf(source: string): string {
 }
 
 /**
- * The result of a tick of a TICKING program. One in four fails, unless it is late, as its retry is.
+ * The result of a tick of a TICKING program. One tick in four fails, but only if it runs within a
+ * second of its due time. So its retry, which comes later, succeeds.
  */
 function tickOf({ timer, now }: Event, result: Result): Result {
   const { name, due } = timer as Tick

@@ -172,8 +172,8 @@ export const handleAtOnce: Handle = (_, asked, yielded, later) => {
 }
 
 /**
- * Runs each later invocation of a batch on what the successful ones before it have left, as the
- * real sandbox does.
+ * Runs the later invocations of a batch in order, each on the state and rows that the successful
+ * ones before it have left, as the real sandbox does.
  */
 function runLater(
   first: Invocation,

@@ -100,6 +100,7 @@ export type EventBody =
   /** The copy was damaged. */
   | { readonly type: 'damaged'; readonly key: Key }
   // the overlay and the sandbox
+  /** A lookup has found the key's preference list. */
   | {
       readonly type: 'located'
       readonly key: Key

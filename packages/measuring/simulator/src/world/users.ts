@@ -27,7 +27,7 @@ export function sign(request: ClientRequest, { user, signer, id, at, ttlMs }: Si
   return proofOf(request, claims, ttlMs, (text) => sha256(`${signer} ${text}`))
 }
 
-/** A name in the form of a public key. */
+/** Pads a name to the length of a public key, so that it can stand in for one. */
 export function publicKeyOf(name: string): string {
   return name.padEnd(43, 'A')
 }

@@ -73,8 +73,8 @@ export function drawWatchers(
 }
 
 /**
- * Draws slow clients of these keys, so that many ticks come between their requests. A few of their
- * puts are dry runs.
+ * Draws slow clients of these keys, so that many ticks of the objects' timers come between their
+ * requests. A few of their puts are dry runs.
  */
 export function drawSlowClients(
   prng: Prng,
@@ -119,6 +119,10 @@ interface Habits {
   readonly expiring: number
 }
 
+/**
+ * @param near the nodes that this client asks
+ * @param tag the unique text that a put writes
+ */
 function drawStep(prng: Prng, habits: Habits, near: readonly NodeId[], tag: string): ClientStep {
   const { thinkMs, keys, hot, gets, deletes, contexts, expiring } = habits
   const { key, program } = prng.pick(prng.chance(0.7) ? hot : keys)

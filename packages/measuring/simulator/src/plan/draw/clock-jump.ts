@@ -2,7 +2,7 @@
 // Some values of these plans live for half an hour, which is longer than any run, so only the wrong
 // clock could end them.
 //
-// In half of these plans nothing else fails, so that the strict checks of calm runs apply too.
+// In half of these plans nothing else fails, so that the jump is tested by itself.
 
 import type { Millis, Prng } from '@halley/basics'
 import { NODE_DEFAULTS } from '@halley/node/cores'
@@ -47,8 +47,9 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
     ...(at === 0 && { thinkMs: step.thinkMs + MEASURED_MS }),
     ...(step.op === 'put' && plain.has(step.key) && prng.chance(0.3) && { ttlMs: HOUR_MS / 2 })
   })
-  // The manual requires grace times that exceed the skew. Nodes learn each other's clocks when they
-  // measure round trips.
+  // These options return to their defaults. The manual requires grace times that exceed the
+  // difference between the clocks. And nodes have to measure round trips (`coordinatesEveryMs`),
+  // because that is how they learn each other's clocks.
   const { graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs } = NODE_DEFAULTS
   return {
     ...plan,

@@ -86,8 +86,9 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
 }
 
 /**
- * How far apart the faults set the clocks. Both grace times are made longer by this. Otherwise a
- * node whose clock is ahead would purge a new tombstone at once, or drop new entries of a vector.
+ * How far apart the faults set the clocks. Both grace times, that of tombstones and that of the
+ * entries of version vectors, are made longer by this. Otherwise a node whose clock is ahead would
+ * purge a new tombstone at once, or drop new entries of a vector.
  */
 function apartMs(faults: readonly FaultStep[]): Millis {
   const furthest = (way: 1 | -1): Millis => {

@@ -100,8 +100,8 @@ function withCrowds(_: Prng, plan: Plan): Plan {
  * refuse copies beyond their quotas.
  */
 function withPeerRules(prng: Prng, plan: Plan): Plan {
-  // Nodes on loopback also refuse copies, but let any peer read. Their gets therefore have more
-  // ways to get around full homes.
+  // Half of the plans with small quotas get the rules of nodes on loopback instead. Those also
+  // refuse copies, but let any peer read, so their gets have more ways to get around full homes.
   const isOpenNetwork = !hasSmallQuotas(plan) || prng.chance(0.5)
   const node = { ...plan.world.node, isClosed: false, limitsCopies: true, isOpenNetwork }
   return { ...plan, world: { ...plan.world, node } }
@@ -272,8 +272,8 @@ function withUsers(prng: Prng, plan: Plan): Plan {
 }
 
 /**
- * Adds objects that tick, merge or refuse beside their clients, and perhaps a watcher
- * (check/bystanders.ts).
+ * Adds objects whose timers tick, that merge, or that refuse puts, with slow clients and perhaps a
+ * watcher (check/bystanders.ts).
  */
 function withBystanders(prng: Prng, plan: Plan): Plan {
   const { nodes, world } = plan
@@ -284,7 +284,7 @@ function withBystanders(prng: Prng, plan: Plan): Plan {
   ]
   const keys = programs.map((program, at) => ({ key: `by${at}`, program }))
   const watchers = prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : []
-  // The homes on both sides of a short partition get to tick.
+  // Short intervals, so that the homes on both sides of a short partition run the timers.
   const timers = {
     timerEveryMs: 2_000 + prng.below(2_000),
     timerPatienceMs: prng.pick([1_500, world.node.timerPatienceMs])
@@ -346,8 +346,8 @@ function withSynchronousLoads(_: Prng, plan: Plan): Plan {
 }
 
 /**
- * A disk or a sandbox hangs in place of each slow disk, mostly for long enough that its node steps
- * aside.
+ * A disk or a sandbox hangs in place of each slow disk, mostly for long enough that its node
+ * notices the hang (../../world/hang.ts).
  */
 function withHangs(prng: Prng, plan: Plan): Plan {
   const faults = plan.faults.map((step): FaultStep => {

@@ -149,8 +149,8 @@ function drawLeases(prng: Prng): Partial<NodeOptions> {
 }
 
 /**
- * In some runs, the CPU budget of an object, of an owner or of a node is so small that most
- * handlers are refused.
+ * In some runs, the CPU budget of an object, of an account (`owner`) or of a node is so small that
+ * most handlers are refused.
  */
 function drawBudgets(prng: Prng): Partial<NodeOptions> {
   if (prng.chance(0.9)) return {}
@@ -161,7 +161,10 @@ function drawBudgets(prng: Prng): Partial<NodeOptions> {
   ])
 }
 
-/** In some runs, there is room for a few objects only: of each owner, or of all together. */
+/**
+ * In some runs, there is room for a few objects only: of each account (`owner`), or of all
+ * together.
+ */
 function drawRoom(prng: Prng): Partial<NodeOptions> {
   if (prng.chance(0.9)) return {}
   return prng.pick([

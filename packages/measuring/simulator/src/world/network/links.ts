@@ -14,8 +14,8 @@ export interface LinksOptions {
   /** Milliseconds from one node to another. By default, `latency` and `farthest` determine them. */
   readonly between?: (from: NodeId, to: NodeId) => Millis
   /**
-   * How long a message occupies the line of its sender, on which later ones wait. By default, it
-   * does not.
+   * Models bandwidth: how long sending a message takes, during which the sender's later messages
+   * wait. By default, sending takes no time.
    */
   readonly occupies?: (from: NodeId, message: Message) => Millis
   /** Each link multiplies the latency by a factor of its own, between 1 and this one. */

@@ -20,7 +20,7 @@ export class Neighbours {
     this.#hosts = hosts
   }
 
-  /** Tells the node of each change, until it crashes. */
+  /** Tells the node of each change, until it crashes. @param reported the contacts last reported */
   watch(host: Host, reported?: readonly NodeId[]): void {
     if (!host.isUp) return
     // The overlay returns the same list as long as the table does not change.

@@ -5,6 +5,9 @@
 // Two things are simpler than on real nodes. A roster outlasts a restart, as if all nodes of the
 // address book were redialled at once. And a join takes no time, because a real node starts to
 // serve only after it.
+//
+// A peer is "sighted" if it has answered a lookup by datagram, but has never been connected. It is
+// "met" once it has been connected. A visiting node stores nothing, and is in no roster.
 
 import { type Millis, memoize } from '@halley/basics'
 import {
@@ -58,8 +61,9 @@ export interface OverlayInit {
   readonly greetsAs: (node: NodeId) => 'empty' | 'late' | undefined
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
+  /** Whether a lookup can ask this node by datagram, without a connection. */
   readonly takesDatagrams: (node: NodeId) => boolean
-  /** A stranger has answered a datagram of the node. */
+  /** A peer that the node did not know has answered its datagram. */
   readonly onSighted: (node: NodeId, peer: NodeId) => void
 }
 
@@ -135,6 +139,7 @@ export class Overlay {
     for (const peer of member.roster.all()) peer.metAs = undefined
   }
 
+  /** Runs the lookups by which a node joins. All answers arrive at once, so no time passes. */
   join(node: NodeId): void {
     const answers: (() => void)[] = []
     this.#answers = answers
@@ -143,10 +148,12 @@ export class Overlay {
     this.#answers = undefined
   }
 
+  /** Looks for nodes that have joined near this one without telling it. */
   lookAround(node: NodeId): void {
     this.#member(node).core?.lookAround()
   }
 
+  /** Looks up the nodes nearest to the key. */
   closest(
     node: NodeId,
     key: Key,
@@ -157,6 +164,7 @@ export class Overlay {
     this.#member(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
   }
 
+  /** The list, with the nodes that would be in it if they had answered lately. */
   withSilent(node: NodeId, key: Key, list: readonly NodeId[]): NodeId[] | undefined {
     return this.#member(node).core?.withSilent(key, list)
   }
@@ -185,7 +193,8 @@ export class Overlay {
     const { now } = this.#init.agenda
     const member = this.#member(node)
     const known = member.roster.get(peer)
-    // Nothing else redials a node that was never connected.
+    // A peer without a connection that still counts as up (`hasParted`) is redialled here, because
+    // no broken connection would trigger that.
     if (known?.hasParted) {
       known.hasParted = false
       this.redial(node, peer, () => this.#init.roundTrip(node, peer) === undefined)
@@ -225,6 +234,7 @@ export class Overlay {
     member.listed = undefined
   }
 
+  /** What the peer said of itself when the two met (see `greetsAs`). */
   metAs(node: NodeId, peer: NodeId): 'empty' | 'late' | undefined {
     return this.#member(node).roster.get(peer)?.metAs
   }
@@ -259,6 +269,10 @@ export class Overlay {
     return member.listed
   }
 
+  /**
+   * Simulates one FIND_NODE. `done` gets the nodes that the peer names, or undefined if it does not
+   * answer in time.
+   */
   #ask(
     node: NodeId,
     peer: NodeId,

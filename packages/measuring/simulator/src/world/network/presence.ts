@@ -60,7 +60,10 @@ export interface PresenceInit {
 
 export class Presence {
   readonly #init: PresenceInit
-  /** Connections between nodes of which neither is in the other's table. */
+  /**
+   * The connections that the routing tables do not show, because one end is a visiting node. They
+   * are listed under both ends.
+   */
   readonly #kept = new Map<NodeId, NodeId[]>()
 
   constructor(init: PresenceInit) {
@@ -77,12 +80,15 @@ export class Presence {
     if (this.#init.options.reach === 'near') this.connect(a, b)
   }
 
-  /** In a world in which all nodes connect, nobody needs datagrams. */
+  /**
+   * Whether a lookup can ask the node by datagram. If all nodes connect anyway, none is asked so.
+   */
   takesDatagrams(id: NodeId): boolean {
     const { options, links } = this.#init
     return options.reach === 'near' && !links.nat.isBehind(id)
   }
 
+  /** Tells the node of a peer that has answered its datagram, but is not connected. */
   sighted(node: NodeId, peer: NodeId): void {
     this.#init.agenda.after(0, () => {
       if (!this.#isUp(node) || !this.#init.overlay.hasOnlySighted(node, peer)) return
@@ -121,7 +127,7 @@ export class Presence {
     this.#reconnect(a, b)
   }
 
-  /** The connection stays, although one of its nodes has become a visiting node. */
+  /** Records a connection to a visiting node, which is in no routing table. */
   keep(a: NodeId, b: NodeId): void {
     this.#kept.getOrInsert(a, []).push(b)
     this.#kept.getOrInsert(b, []).push(a)

@@ -52,8 +52,8 @@ export class Roles {
     const first = contacts.find((contact) => roundTrip(id, contact) !== undefined)
     if (first !== undefined) {
       const own = role.claimFor(first)
-      // `greeted` compares the newcomer's `quorum` in its claim with `agreed` in the answer.
-      // `quorums` has both, so it is added to both.
+      // `greeted` compares the `quorum` in the newcomer's claim with `agreed` in the answer.
+      // `quorums` has these two fields, so it is added to the claim and to the answer.
       const quorums = own.role === 'newcomer' ? votes.joined(id, first) : {}
       role.greeted({ ...own, ...quorums }, { ...this.#roles.get(first)?.claimFor(id), ...quorums })
       // A visiting node enters no roster, so only its connection lets the first lookup ask it.

@@ -64,6 +64,9 @@ export class Votes {
     if (this.isContested) this.#count(node)
   }
 
+  /**
+   * Counts the votes of the node's connected homes, and tells the node if the result has changed.
+   */
   #count(node: NodeId): QuorumVote {
     const voter = this.#voter(node)
     const { host, vote, trusted, connected } = voter
